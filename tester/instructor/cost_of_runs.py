@@ -45,8 +45,9 @@ def choices_table(course: Course, submissions: int) -> Table:
     headers = ("runs", "of a test", "CPU time", "if they poll", "mutants caught", "rare failure seen")
     shown = Table(*headers, box=None, pad_edge=False)
     shown.caption_justify = "left"
+    noun = "submission" if submissions == 1 else "submissions"
     shown.caption = (
-        f"CPU time is an estimate for {submissions} correct submission{'s' * (submissions != 1)} like the reference. "
+        f"CPU time is an estimate for {submissions} correct {noun} like the reference. "
         "Most students' Rafts poll, with a loop that sleeps for 10 ms or less. A mutant, a solution with one "
         f"deliberate bug, is caught if a run fails. A rare failure is one that occurs in {100 * _RARE:.0f} % of one "
         "test's runs."

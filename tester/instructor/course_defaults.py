@@ -48,22 +48,21 @@ def with_course_defaults(command: Callable[..., None], *same: str, **renamed: st
     def filled(context: typer.Context, **options: Any) -> None:
         err = Console(stderr=True, highlight=False)
         spelled = {str(param.name): _as_in_help(param.opts[0]) for param in context.command.params}
-        sources = {name: context.get_parameter_source(name) for name in options if options[name] not in (None, [])}
-        given = {name for name, source in sources.items() if source and source.name == "COMMANDLINE"}
-        if options["course"] is None and _is_complete(options, needed):
-            _warn_of_unused_course(err, keys)
-        elif options["course"] is None:
-            options["course"] = _course_here(options)
+        given = _on_command_line(context, options)
+        if options["course"] is None:
+            if _is_complete(options, needed):
+                _warn_of_unused_course(err, keys)
+            else:
+                options["course"] = _course_here(options)
         if options["course"] is not None:
-            given |= {other for name in given for other in alternatives_of(name)}
             wanted = {name: key for name, key in keys.items() if name not in given}
             options |= _from_course(err, options, wanted, needed, spelled)
-        for name in (needed_name for needed_name in needed if not options[needed_name]):
-            file = options["course"] or f"your {FILE}"
-            other = f', or write {keys[name]} = "…" under [{INSTRUCTOR}] in {file}' if name in keys else ""
-            raise UsageError(f"{spelled[name]} is missing; give it on the command line{other}")
+        for name in needed:
+            if not options[name]:
+                raise _missing_option(spelled[name], keys.get(name), options["course"])
         command(**options)
 
+    # Typer reads the options from the signature. None is required there, because course.toml may still supply it.
     first = inspect.Parameter("context", inspect.Parameter.KEYWORD_ONLY, annotation=typer.Context)
     rest = (
         arg.replace(kind=first.kind, default=None if arg.name in needed else arg.default) for arg in parameters.values()
@@ -71,6 +70,22 @@ def with_course_defaults(command: Callable[..., None], *same: str, **renamed: st
     filled.__doc__ = command.__doc__
     filled.__signature__ = inspect.Signature([first, *rest])  # type: ignore[attr-defined]
     return filled
+
+
+def _on_command_line(context: typer.Context, options: _Options) -> set[str]:
+    """Returns the parameters that the command line settles, either by giving them or by giving an alternative."""
+    sources = {name: context.get_parameter_source(name) for name in options if options[name] not in (None, [])}
+    given = {name for name, source in sources.items() if source and source.name == "COMMANDLINE"}
+    return given.union(*map(alternatives_of, given))
+
+
+def _missing_option(option: str, key: str | None, course: Path | None) -> UsageError:
+    """Returns the error for a required `option`. `key` is its key in [instructor], or None if it has none."""
+    text = f"{option} is missing; give it on the command line"
+    if key is not None:
+        file = course or f"your {FILE}"
+        text += f', or write {key} = "…" under [{INSTRUCTOR}] in {file}'
+    return UsageError(text)
 
 
 def _as_in_help(name: str) -> str:

@@ -88,11 +88,12 @@ def _demonstrate(console: Console, runs: int, mutant_name: str, workers: int) ->
     tests = relative(material / LABS / "test_2a_election.py", here)
     mutant = _mutant(material, mutant_name)
     broken = ["--solution", str(_plant(mutant, root, here))]
-    broken += ["--no-recording"] * (here != root)  # a saved recording contains the source: nearly the reference
+    if here != root:
+        broken.append("--no-recording")  # a saved recording contains the source: nearly the reference
     reference = [] if here == root else ["--solution", str(root)]
     seeded = [tests, "-q", "--seed", str(_FIRST_SEED)]
 
-    _title(console, f"1. Part 2A on the reference Raft, each test with {runs} seed{'s' * (runs > 1)}")
+    _title(console, f"1. Part 2A on the reference Raft, each test with {runs} {'seeds' if runs > 1 else 'seed'}")
     spread = ["--runs", str(runs), "-n", str(workers if workers > 1 else 0)]
     if _pytest(console, here, [*seeded, *spread, *reference]) != 0:
         return _give_up(console, "the reference solution failed: please report this bug, with the seed above")

@@ -265,73 +265,116 @@ def grade(out: Console, err: Console, request: GradeRequest) -> int:
     """
     demand_fork("a grading", "use `tester check` on your own work")
     seeds = None if request.dry_run else _seeds(err, request)
-    runs = request.runs
-    if runs is None and request.course is None and request.seeds is not None and request.seeds.exists():
-        runs = (seeds or read_seeds(request.seeds)).most
-    warn(err, *check_course_tests(request.course))
-    semester = runs_for_grading(request.course, request.out)
-    course = load_course(request.course, parts=commands.names(request.parts), runs=runs, default_runs=semester.default)
-    if runs is None:
-        warn(err, *semester.notes())
-    course = course.with_all_runs() if request.all_runs else course
-    warn(err, *course.unused)
-    if request.course is None and Path(FILE).is_file():
-        warn(err, f"{FILE} in this folder is not used; to grade by its rules, add --course {FILE}")
-    if (request.submitted is not None) + request.late_by_commit + request.at_deadline > 1:
-        raise UsageError(
-            "--submitted, --late-by-commit and --at-deadline each say how late a submission is; use only one of them"
-        )
+    course = _course_for(err, request, seeds)
+    _check_one_source_of_lateness(request)
     if seeds is None:
         return _dry_run(out, err, request, course)
     check_runs(course, seeds)
     why_not = "" if request.scheduler else _why_not_sandboxed(err, request.allow_unsandboxed)
     check_place(request.out)
-    warn(err, *(differences := _drift(request, course)))
+    differences = _drift(request, course)
+    warn(err, *differences)
     with Store(request.out) as store, stops_on_sigterm():
         try:
-            earlier = json.loads(store.fact("course", "{}"))
-            course = _as_begun(err, course, earlier)
-            facts, file, whole, download = _read(err, store, request, course)
-            titles = facts.roster.titles()
-            results = [replace(new.result, original=titles.get(key, new.original)) for key, new in download.items()]
-            submissions = [result for result in results if isinstance(result, Submission)]
-            handles = facts.roster.handles()
-            seeded = (replace(submission, original=handles[submission.name]) for submission in submissions)
-            plan = list(jobs_of(course, seeded, seeds, store.seeds_before))
-            kind = "hidden" if isinstance(seeds, HiddenSeeds) else "public"
-            inputs = InputWatch()
-            with store.transaction():
-                facts.save(store)
-                store.begin(
-                    results,
-                    plan,
-                    parts=course.parts,
-                    suite=grading_options.suite_here(why_not),
-                    seeds=seeds.fingerprint,
-                    course=json.dumps(whole.as_json()),
-                    settings={"not_sandboxed": why_not, "seeds": kind},
-                    is_recorded=True,
-                )
-                file.save(store)
-                record_policies(store, course)
-                record_tests(store, course.parts, [submission.digest for submission in submissions])
-            _print_kept(err, facts, course, download, course.changed_since(earlier))
-            _do(err, store, course, request, submissions, inputs)
+            grading = _begin(err, store, request, course, seeds, why_not)
+            _do(err, store, grading.course, request, grading.submissions, grading.inputs)
         except KeyboardInterrupt:
             say(err, "stopped; the results are saved; to continue, run the same command again")
             return STOPPED
-        points = _show(out, err, store, whole, request)
-        warn(err, *changes(facts, points, course.parts), *_missing(facts, course), *_overspent(facts, whole, points))
-        warn(err, *without_partial_credit(whole.parts, points.scores.values()))
-        warn(
-            err,
-            *["the students' lab differs from the files that `tester grade` used; the differences are listed above"]
-            * bool(differences),
+        points = _show(out, err, store, grading.whole, request)
+        _print_warnings(err, grading, points, has_drift=bool(differences))
+        grading.facts.save(store)
+        return _conclude(err, store, grading.whole, grading.refusals)
+
+
+def _course_for(err: Console, request: GradeRequest, seeds: Seeds | None) -> Course:
+    """Loads the rules of the parts to grade, with the requested number of runs. `seeds` is None in a dry run."""
+    runs = request.runs
+    if runs is None and request.course is None and request.seeds is not None and request.seeds.exists():
+        runs = (seeds or read_seeds(request.seeds)).most  # nothing else says how many runs, so each seed is used
+    warn(err, *check_course_tests(request.course))
+    semester = runs_for_grading(request.course, request.out)
+    course = load_course(request.course, parts=commands.names(request.parts), runs=runs, default_runs=semester.default)
+    if runs is None:
+        warn(err, *semester.notes())
+    if request.all_runs:
+        course = course.with_all_runs()
+    warn(err, *course.unused)
+    if request.course is None and Path(FILE).is_file():
+        warn(err, f"{FILE} in this folder is not used; to grade by its rules, add --course {FILE}")
+    return course
+
+
+def _check_one_source_of_lateness(request: GradeRequest) -> None:
+    are_given = [request.submitted is not None, request.late_by_commit, request.at_deadline]
+    if are_given.count(True) > 1:
+        raise UsageError(
+            "--submitted, --late-by-commit and --at-deadline each say how late a submission is; use only one of them"
         )
-        for line in unrun_lines((score, unrun_causes(score, course.parts)) for score in points.scores.values()):
-            say(err, line, "red")
+
+
+@dataclass(frozen=True)
+class _Grading:
+    """A grading whose submissions and planned runs are stored.
+
+    Attributes:
+        course: the rules of the parts that this command grades.
+        whole: the rules of all parts, including parts that were graded earlier.
+    """
+
+    course: Course
+    whole: Course
+    facts: Facts
+    submissions: list[Submission]
+    refusals: list[Refusal]
+    inputs: InputWatch
+
+
+def _begin(
+    err: Console, store: Store, request: GradeRequest, course: Course, seeds: Seeds, why_not_sandboxed: str
+) -> _Grading:
+    """Reads the submissions and plans their runs. Stores both, so that the command can continue after a stop."""
+    earlier = json.loads(store.fact("course", "{}"))
+    course = _as_begun(err, course, earlier)
+    facts, file, whole, download = _read(err, store, request, course)
+    titles = facts.roster.titles()
+    results = [replace(new.result, original=titles.get(key, new.original)) for key, new in download.items()]
+    submissions = [result for result in results if isinstance(result, Submission)]
+    refusals = [result for result in results if isinstance(result, Refusal)]
+    # A student's seeds are derived from the handle, which stays the same when a list spells the name differently.
+    handles = facts.roster.handles()
+    seeded = (replace(submission, original=handles[submission.name]) for submission in submissions)
+    plan = list(jobs_of(course, seeded, seeds, store.seeds_before))
+    kind = "hidden" if isinstance(seeds, HiddenSeeds) else "public"
+    inputs = InputWatch()
+    with store.transaction():
         facts.save(store)
-        return _conclude(err, store, whole, [result for result in results if isinstance(result, Refusal)])
+        store.begin(
+            results,
+            plan,
+            parts=course.parts,
+            suite=grading_options.suite_here(why_not_sandboxed),
+            seeds=seeds.fingerprint,
+            course=json.dumps(whole.as_json()),
+            settings={"not_sandboxed": why_not_sandboxed, "seeds": kind},
+            is_recorded=True,
+        )
+        file.save(store)
+        record_policies(store, course)
+        record_tests(store, course.parts, [submission.digest for submission in submissions])
+    _print_kept(err, facts, course, download, course.changed_since(earlier))
+    return _Grading(course, whole, facts, submissions, refusals, inputs)
+
+
+def _print_warnings(err: Console, grading: _Grading, points: Points, *, has_drift: bool) -> None:
+    """Prints what the instructor should check before publishing the `points`."""
+    facts, course, whole = grading.facts, grading.course, grading.whole
+    warn(err, *changes(facts, points, course.parts), *_missing(facts, course), *_overspent(facts, whole, points))
+    warn(err, *without_partial_credit(whole.parts, points.scores.values()))
+    if has_drift:
+        warn(err, "the students' lab differs from the files that `tester grade` used; the differences are listed above")
+    for line in unrun_lines((score, unrun_causes(score, course.parts)) for score in points.scores.values()):
+        say(err, line, "red")
 
 
 def _read(
@@ -358,9 +401,13 @@ def _record_scales(facts: Facts, path: Path | None, course: Course) -> None:
     The reports can then show the scaled grades before `tester gradebook` has run.
     """
     known = {part for scale in facts.scales for part in scale.parts}
-    table = InstructorTable(path) if path is not None and has_table(path) else None
-    for part in (name for name in course.parts if name not in known and course.points_of(name)):
-        if table is not None and (out_of := table.value("of", [part], "--of")):
+    if path is None or not has_table(path):
+        return
+    table = InstructorTable(path)
+    for part in course.parts:
+        if part in known or not course.points_of(part):  # 0 points cannot be scaled
+            continue
+        if out_of := table.value("of", [part], "--of"):
             facts.set_scale(Scale((part,), Decimal(str(out_of))))
 
 

@@ -79,10 +79,14 @@ def run(root: Path) -> dict[str, Any]:
         secret = _secret_of_students(source / "secret", root / "submission_metadata.json", work)
         workers = worker_count(assumed_bytes=DEFAULT_BYTES)  # a later --workers in the options overrides it
         command = [
-            sys.executable, *settings["grade"], str(work / "submissions"),
-            "--course", str(source / "course.toml"), "--hidden-seed-file", str(secret), "--workers", str(workers),
-            "--submitted", str(work / "submitted.csv"), "--out", str(work / "out"), *settings["options"],
-        ]  # fmt: skip
+            *(sys.executable, *settings["grade"], str(work / "submissions")),
+            *("--course", str(source / "course.toml")),
+            *("--hidden-seed-file", str(secret)),
+            *("--workers", str(workers)),
+            *("--submitted", str(work / "submitted.csv")),
+            *("--out", str(work / "out")),
+            *settings["options"],
+        ]
         code = _run_with_timeout(command, settings["minutes"] * 60 - RESERVE_S, source)
         print(f"tester grade: exit code {code}")
         if code not in (*_GRADED, STOPPED):

@@ -157,7 +157,9 @@ def columns_to_upload(worksheet: Table, who: Collection[str], *, with_comments: 
 
     The columns in `who` name the student for a human reader. Moodle ignores all of them but the identifier.
     """
-    wanted = {"identifier", GRADE, "last modified grade", *who, *[COMMENT] * with_comments}
+    wanted = {"identifier", GRADE, "last modified grade", *who}
+    if with_comments:
+        wanted.add(COMMENT)
     return [at for at, column in enumerate(worksheet.columns) if column in wanted]
 
 
@@ -260,7 +262,7 @@ def steps(
             "choose 'Upload grading worksheet'. Before you correct any grades later, download the worksheet "
             "again, so that `tester gradebook` sees which grades Moodle has"
         ),
-        has_reports and f"{'only then ' * has_grades}choose 'Upload multiple feedback files in a zip'",
+        has_reports and f"{'only then ' if has_grades else ''}choose 'Upload multiple feedback files in a zip'",
         "marking workflow state" in worksheet.columns
         and "to show students their grades, set the marking workflow state to Released",
     ]

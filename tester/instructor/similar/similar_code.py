@@ -21,7 +21,7 @@ from tester.course.commands import on_os_error
 from tester.course.runs.grades_database import Store
 from tester.course.submission.imported_modules import imported_modules, module_of
 from tester.course.submission.skeleton import skeleton
-from tester.course.submission.submission import Submission
+from tester.course.submission.submission import Refusal, Submission
 from tester.course.submission.submission_names import safe_name
 from tester.instructor.intake.students_in_list import identity_in
 from tester.instructor.lists.safe_text import plain
@@ -116,16 +116,15 @@ def comparisons(store: Store, parts: Sequence[str], teams: Path | None = None) -
             f"--parts must name one or more of the parts graded in {store.path.parent}: {', '.join(graded)}"
         )
     facts = Facts.load(store)
-    counted, titles = facts.counted(), facts.roster.titles()
+    counted = facts.counted()
+    titles = facts.roster.titles()
     if teams is not None:
-        matcher = Matcher(facts, parts or graded)
-        rows = read_teams(teams, matcher)
-        set_teams(
-            matcher, rows, matcher.find([replace(identity_in(row), participant="") for row in rows]), replaces="all"
-        )
+        _replace_teams(facts, teams, parts or graded)
     found: list[Comparison] = []
     notes = []
-    for part in [name for name in graded if name in parts or not parts]:
+    for part in graded:
+        if parts and part not in parts:
+            continue
         if not packages_of(part):
             notes.append(
                 f"{part} is not compared, since it is not one of raftlab's parts; to compare a part of your own, add "
@@ -133,18 +132,44 @@ def comparisons(store: Store, parts: Sequence[str], teams: Path | None = None) -
             )
             continue
         package = packages_of(part)[-1]
-        keys = sorted((key for key in titles if part in counted.get(key, ())), key=lambda key: safe_name(titles[key]))
-        work = {key: entry for key in keys if isinstance(entry := counted[key][part], Submission)}
-        named = [replace(item, name=safe_name(titles[key]), original=titles[key]) for key, item in work.items()]
-        in_teams = facts.roster.teams_in(part)
-        listed = {at: in_teams[key].name for at, key in enumerate(work) if key in in_teams}
-        works = _works(named, package, listed)
-        same = next((at for at, other in enumerate(found) if (other.package, other.works) == (package, works)), None)
-        if same is None:
-            found.append(Comparison((part,), package, works, *_skeleton_and_reference(package)))
-        else:
-            found[same] = replace(found[same], parts=(*found[same].parts, part))
+        submissions = _submissions_for(part, counted, titles)
+        _add_part(found, part, package, _works(submissions.values(), package, _teams_of(submissions, facts, part)))
     return found, notes
+
+
+def _replace_teams(facts: Facts, teams: Path, parts: Sequence[str]) -> None:
+    """Replaces the teams of `parts` in `facts` by those in the file `teams`. Nothing is stored."""
+    matcher = Matcher(facts, parts)
+    rows = read_teams(teams, matcher)
+    members = matcher.find([replace(identity_in(row), participant="") for row in rows])
+    set_teams(matcher, rows, members, replaces="all")
+
+
+def _submissions_for(
+    part: str, counted: Mapping[str, Mapping[str, Submission | Refusal]], titles: Mapping[str, str]
+) -> dict[str, Submission]:
+    """Maps roster keys to the submissions that count for `part`. They bear their students' names, in that order."""
+    submissions = {}
+    for key in sorted(titles, key=lambda key: safe_name(titles[key])):
+        work = counted.get(key, {}).get(part)
+        if isinstance(work, Submission):
+            submissions[key] = replace(work, name=safe_name(titles[key]), original=titles[key])
+    return submissions
+
+
+def _teams_of(keys: Iterable[str], facts: Facts, part: str) -> dict[int, str]:
+    """Maps the index of each of the roster `keys` to the name of that student's team in `part`, if there is one."""
+    teams = facts.roster.teams_in(part)
+    return {at: teams[key].name for at, key in enumerate(keys) if key in teams}
+
+
+def _add_part(found: list[Comparison], part: str, package: str, works: tuple[Work, ...]) -> None:
+    """Adds `part` to the comparison in `found` that has the same code, or else appends a new comparison."""
+    for at, other in enumerate(found):
+        if (other.package, other.works) == (package, works):
+            found[at] = replace(other, parts=(*other.parts, part))
+            return
+    found.append(Comparison((part,), package, works, *_skeleton_and_reference(package)))
 
 
 def pairs_in(comparison: Comparison, least: int = LEAST) -> tuple[list[Pair], list[str]]:
