@@ -125,20 +125,13 @@ def doubtful(taken: Sequence[Taken]) -> list[str]:
 
 
 def _take_argument(argument: str, parts: Collection[str], until: Deadlines) -> Iterator[Taken]:
-    path, rev = Path(argument), ""
-    if not path.exists() and "@" in argument:
-        text, _, rev = argument.rpartition("@")
-        path = Path(text)
-        if not path.is_dir():
-            raise UsageError(f"{argument} does not exist, and {text} is not a git repository")
-    elif not path.exists():
-        raise UsageError(
-            f"{argument} does not exist; name a folder, an archive or a git repository (PATH@REV selects a commit)"
-        )
+    """Yields the submissions that one argument of the command line names."""
+    path, rev = _path_and_revision(argument)
     place = path.resolve()
     owners = {name: (owner,) for name, owner in owners_in([place.name], place.parent.name).items()}
-    if _is_class_folder(path) and (not rev or any(map(_is_repository, _entries(_class_in(path))))):
-        taken = [replace(one, among=str(path) if rev else argument) for one in _take_entries(path, parts, rev, until)]
+    if _is_class_at(path, rev):
+        among = str(path) if rev else argument
+        taken = [replace(one, among=among) for one in _take_entries(path, parts, rev, until)]
     elif rev or (path.is_dir() and _is_repository(path)):
         taken = [_take_repository(path, parts, rev, until(readable(place.name)))]
     elif path.is_file():
@@ -147,6 +140,27 @@ def _take_argument(argument: str, parts: Collection[str], until: Deadlines) -> I
         taken = [Taken(take_folder(path, parts=parts))]
     for submission in taken:
         yield _with_upload_hash(_with_owners(submission, place.name, owners), path)
+
+
+def _path_and_revision(argument: str) -> tuple[Path, str]:
+    """Splits `path@rev`. The revision is "" if `argument` exists as it is, since a file's name may contain an @."""
+    if Path(argument).exists():
+        return Path(argument), ""
+    if "@" not in argument:
+        raise UsageError(
+            f"{argument} does not exist; name a folder, an archive or a git repository (PATH@REV selects a commit)"
+        )
+    folder, _, rev = argument.rpartition("@")
+    if not Path(folder).is_dir():
+        raise UsageError(f"{argument} does not exist, and {folder} is not a git repository")
+    return Path(folder), rev
+
+
+def _is_class_at(path: Path, rev: str) -> bool:
+    """Returns whether `path` holds a class. With a revision, at least one of its entries must be a repository."""
+    if not _is_class_folder(path):
+        return False
+    return not rev or any(map(_is_repository, _entries(_class_in(path))))
 
 
 def _with_upload_hash(taken: Taken, argument: Path) -> Taken:
@@ -193,17 +207,21 @@ def _take_entries(path: Path, parts: Collection[str], rev: str, until: Deadlines
             f"student's {folder_list(PACKAGES)}"
         )
     for entry in entries:
-        if entry.is_symlink():
-            taken = [_refusal(entry.name, "it is a symbolic link")]
-        elif entry.is_dir() and _is_repository(entry):
-            taken = [_take_repository(entry, parts, rev, until(readable(entry.name)))]
-        elif rev:
-            taken = [_refusal(entry.name, f"it is not a git repository, so it has no commit {rev}")]
-        elif entry.is_dir():
-            taken = [Taken(take_folder(entry, parts=parts))]
-        else:
-            taken = list(_take_file(entry, parts, is_one=entry.name in owners, is_alone=False))
-        yield from (_with_owners(submission, entry.name, owners) for submission in taken)
+        for submission in _take_entry(entry, parts, rev, until, has_owner=entry.name in owners):
+            yield _with_owners(submission, entry.name, owners)
+
+
+def _take_entry(entry: Path, parts: Collection[str], rev: str, until: Deadlines, *, has_owner: bool) -> list[Taken]:
+    """Reads one entry of a class's folder. `has_owner` says whether a course system has named the entry's author."""
+    if entry.is_symlink():
+        return [_refusal(entry.name, "it is a symbolic link")]
+    if entry.is_dir() and _is_repository(entry):
+        return [_take_repository(entry, parts, rev, until(readable(entry.name)))]
+    if rev:
+        return [_refusal(entry.name, f"it is not a git repository, so it has no commit {rev}")]
+    if entry.is_dir():
+        return [Taken(take_folder(entry, parts=parts))]
+    return list(_take_file(entry, parts, is_one=has_owner, is_alone=False))
 
 
 def _owners(

@@ -90,13 +90,30 @@ def read_workbook(path: Path, data: bytes, *, is_exact: bool = False) -> Sheet:
     except Exception as error:  # openpyxl raises many kinds of error for a file that is not a workbook
         raise UsageError(f"{path} cannot be read as an Excel workbook ({str(error)[:100]}); {how}") from None
     for area in merged:
-        text = rows.get(area.min_row, {}).get(area.min_col, "")
-        spanned = range(area.min_row, area.max_row + 1)
-        for row in [at for at in min(spanned, rows, key=len) if text and at in spanned and at in rows]:
+        _repeat_in_rows(area, rows)
+    columns = _columns_with_content(rows)
+    lines = {row: [rows[row].get(column, "") for column in columns] for row in sorted(rows)}
+    return Sheet(lines, columns, others)
+
+
+def _repeat_in_rows(area: Any, rows: dict[int, dict[int, str]]) -> None:
+    """Copies the text of a merged `area` into each of the `rows` that it spans. Empty rows stay empty."""
+    text = rows.get(area.min_row, {}).get(area.min_col, "")
+    if not text:
+        return
+    spanned = range(area.min_row, area.max_row + 1)
+    for row in min(spanned, rows, key=len):  # either may be huge, so only the shorter one is searched
+        if row in spanned and row in rows:
             rows[row][area.min_col] = text
-    headings, *shorter = sorted(rows.values(), key=len, reverse=True) or [{}]
-    columns = tuple(sorted(set(sorted(headings)[:_MOST_BARE_HEADINGS]).union(*shorter)))
-    return Sheet({row: [rows[row].get(column, "") for column in columns] for row in sorted(rows)}, columns, others)
+
+
+def _columns_with_content(rows: dict[int, dict[int, str]]) -> tuple[int, ...]:
+    """Returns the numbers of the columns to read. The longest row counts as the headings; see `_MOST_BARE_HEADINGS`."""
+    if not rows:
+        return ()
+    headings, *shorter = sorted(rows.values(), key=len, reverse=True)
+    first_headings = set(sorted(headings)[:_MOST_BARE_HEADINGS])
+    return tuple(sorted(first_headings.union(*shorter)))
 
 
 def _cells(sheet: Any, merged: list[Any], *, is_exact: bool = False) -> Iterator[tuple[int, int, str]]:

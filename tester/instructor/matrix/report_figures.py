@@ -185,26 +185,48 @@ def faulty_lines(solution: ChangedSolution) -> FaultyLines:
         UsageError: one of the solution's changes cannot be applied to the original file.
     """
     changed: set[str] = set()
-    removed_from = set()
+    removed_from: set[tuple[str, str]] = set()
     for file, text in solution.changed_files().items():
-        old, new = _statements(file, solution.original(file)), _statements(file, text)
-        differing, indented = set(), list[_Statement]()
-        for is_equal, before, after in _blocks(old, new):
-            if is_equal:
-                indented += (now for was, now in zip(before, after, strict=True) if was.indent != now.indent)
-                continue
-            differing |= {stmt.function for stmt in (*before, *after)}
-            changed.update(site for stmt in after for site in stmt.sites)
-            replaced = {stmt.function for stmt in after if stmt.text != "pass"}
-            removed_from |= {(file, stmt.function) for stmt in before if stmt.function not in {"", *replaced}}
-        changed.update(site for stmt in indented if stmt.function not in differing for site in stmt.sites)
+        old = _statements(file, solution.original(file))
+        blocks = list(_blocks(old, _statements(file, text)))
+        changed.update(site for stmt in _changed_statements(blocks) for site in stmt.sites)
+        removed_from.update((file, function) for block in blocks for function in block.shortened_functions())
     return FaultyLines(frozenset(changed), frozenset(removed_from))
 
 
-def _blocks(old: list[_Statement], new: list[_Statement]) -> Iterator[tuple[bool, list[_Statement], list[_Statement]]]:
+class _Block(NamedTuple):
+    """Consecutive statements `before` and `after` the change. If `is_equal`, they differ at most in indentation."""
+
+    is_equal: bool
+    before: list[_Statement]
+    after: list[_Statement]
+
+    def shortened_functions(self) -> set[str]:
+        """Returns the functions that lose statements in this block, and get nothing but `pass` in their place."""
+        if self.is_equal:
+            return set()
+        replaced = {stmt.function for stmt in self.after if stmt.text != "pass"}
+        return {stmt.function for stmt in self.before if stmt.function} - replaced
+
+
+def _changed_statements(blocks: list[_Block]) -> list[_Statement]:
+    """Returns the new statements, and the re-indented statements of functions in which nothing else differs."""
+    new: list[_Statement] = []
+    indented: list[_Statement] = []
+    differing_functions: set[str] = set()
+    for block in blocks:
+        if block.is_equal:
+            indented += (now for was, now in zip(block.before, block.after, strict=True) if was.indent != now.indent)
+        else:
+            new += block.after
+            differing_functions |= {stmt.function for stmt in (*block.before, *block.after)}
+    return new + [stmt for stmt in indented if stmt.function not in differing_functions]
+
+
+def _blocks(old: list[_Statement], new: list[_Statement]) -> Iterator[_Block]:
     before, after = ([(stmt.function, stmt.text) for stmt in side] for side in (old, new))
     for tag, start, stop, new_start, new_stop in difflib.SequenceMatcher(None, before, after, False).get_opcodes():
-        yield tag == "equal", old[start:stop], new[new_start:new_stop]
+        yield _Block(tag == "equal", old[start:stop], new[new_start:new_stop])
 
 
 def _statements(file: str, text: str) -> list[_Statement]:

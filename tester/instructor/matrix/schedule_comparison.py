@@ -72,15 +72,7 @@ def compare(findings: Mapping[str, Sequence[MutantResult]]) -> list[ScheduleRow]
 
 def _row(schedule: str, findings: Sequence[MutantResult], seeds: Mapping[str, Mapping[str, int]]) -> ScheduleRow:
     own = seeds[schedule]
-    others = [found for other, found in seeds.items() if other != schedule and other in _PURE]
-    only, sooner = [], []
-    if schedule in _PURE and others:
-        for name, seed in own.items():
-            best = min((found[name] for found in others if name in found), default=None)
-            if best is None:
-                only.append(name)
-            elif best >= MUCH_SOONER * seed:
-                sooner.append(name)
+    only, sooner = _strengths(schedule, seeds)
     runs = [_runs(finding) for finding in findings]
     return ScheduleRow(
         schedule=schedule,
@@ -94,6 +86,25 @@ def _row(schedule: str, findings: Sequence[MutantResult], seeds: Mapping[str, Ma
         only=only,
         sooner=sooner,
     )
+
+
+def _strengths(schedule: str, seeds: Mapping[str, Mapping[str, int]]) -> tuple[list[str], list[str]]:
+    """Returns the mutants that only `schedule` catches, and those that it catches much sooner than its rivals.
+
+    `seeds` has, for each schedule, the first seed under which each mutant is caught.
+    """
+    rivals = [caught for other, caught in seeds.items() if other != schedule and other in _PURE]
+    if schedule not in _PURE or not rivals:
+        return [], []
+    only = []
+    sooner = []
+    for name, seed in seeds[schedule].items():
+        rivals_seeds = [caught[name] for caught in rivals if name in caught]
+        if not rivals_seeds:
+            only.append(name)
+        elif min(rivals_seeds) >= MUCH_SOONER * seed:
+            sooner.append(name)
+    return only, sooner
 
 
 def _runs(finding: MutantResult) -> int:

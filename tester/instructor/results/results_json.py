@@ -74,9 +74,29 @@ def submission_json(score: SubmissionScore, reports: Mapping[Job, bytes] = Mappi
     Args:
         reports: maps each failing run to its report.txt. For each test, only the first failing run's report is used.
     """
+    return {
+        "score": float(score.total),
+        **_COMMON,
+        "output": "\n".join(_summary_lines(score)),
+        "tests": [
+            _test_json(test, f"{number}.{place}", reports)
+            for number, part in enumerate(score.parts, 1)
+            for place, test in enumerate(sorted(part.tests, key=_is_hidden_at_first), 1)
+        ],
+        "extra_data": {"raftlab": _extra_data(score)},
+    }
+
+
+def _summary_lines(score: SubmissionScore) -> list[str]:
+    """Returns the text above the tests. It gives no details of the tests that the student may not see yet."""
     seen = score.without(_NOT_YET_SEEN)
     lines = [points_sentence(seen, score)]
-    lines += filter(None, [seen.shortfall or (score.shortfall and _HIDDEN_SHORTFALL), why_no_points(seen)])
+    if seen.shortfall:
+        lines.append(seen.shortfall)
+    elif score.shortfall:
+        lines.append(_HIDDEN_SHORTFALL)
+    if why := why_no_points(seen):
+        lines.append(why)
     lines += map(plain, loss_lines(seen))
     lines += exception_sentences(seen)
     lines += grade_sentences(seen)
@@ -87,30 +107,25 @@ def submission_json(score: SubmissionScore, reports: Mapping[Job, bytes] = Mappi
     lines += map(plain, seen.notes)
     for sentence, command in seen.warnings():
         lines += [plain(sentence), f"replay: {command}" if command else NO_REPLAY]
-    return {
-        "score": float(score.total),
-        **_COMMON,
-        "output": "\n".join(lines),
-        "tests": [
-            _test_json(test, f"{number}.{place}", reports)
-            for number, part in enumerate(score.parts, 1)
-            for place, test in enumerate(sorted(part.tests, key=_is_hidden_at_first), 1)
-        ],
-        "extra_data": {
-            "raftlab": {
-                "original": plain(score.original),
-                "digests": {part.part: part.submission.digest for part in score.parts},
-                "of": float(score.of),
-                "earned": float(score.earned),
-                "late": {"days": score.days_late, "deduction": float(score.deduction)},
-                **({"by_hand": float(score.by_hand)} if score.by_hand else {}),
-                **({} if score.slip_days_left is None else {"slip_days_left": score.slip_days_left}),
-                "final": score.is_final and not score.is_partial,
-                "total_between": [float(bound) for bound in score.bounds],
-                "unresolved": [test.rule.test for test in score.unresolved],
-            }
-        },
+    return lines
+
+
+def _extra_data(score: SubmissionScore) -> dict[str, Any]:
+    data: dict[str, Any] = {
+        "original": plain(score.original),
+        "digests": {part.part: part.submission.digest for part in score.parts},
+        "of": float(score.of),
+        "earned": float(score.earned),
+        "late": {"days": score.days_late, "deduction": float(score.deduction)},
     }
+    if score.by_hand:
+        data["by_hand"] = float(score.by_hand)
+    if score.slip_days_left is not None:
+        data["slip_days_left"] = score.slip_days_left
+    data["final"] = score.is_final and not score.is_partial
+    data["total_between"] = [float(bound) for bound in score.bounds]
+    data["unresolved"] = [test.rule.test for test in score.unresolved]
+    return data
 
 
 def refusal_json(refusal: Refusal, of: Decimal) -> dict[str, Any]:

@@ -27,11 +27,7 @@ _MOST_NAMES = 8
 
 def points_table(course: Course, scores: Sequence[SubmissionScore]) -> Table:
     """Returns a table with a row for each submission: its points by part, and the pass counts of its failing tests."""
-    extras = {
-        "slip days left": ["" if score.slip_days_left is None else str(score.slip_days_left) for score in scores],
-        "by hand": [signed(score.by_hand) for score in scores],
-    }
-    extras = {column: cells for column, cells in extras.items() if any(cells)}
+    extras = _optional_columns(scores)
     table = Table(title=course.name or None)
     table.add_column("submission", overflow="fold")
     for column in (*(f"{part} of {shown(course.points_of(part))}" for part in course.parts), "late", *extras, "points"):
@@ -39,12 +35,26 @@ def points_table(course: Course, scores: Sequence[SubmissionScore]) -> Table:
     table.add_column("tests that fail", overflow="fold")
     for place, score in enumerate(scores):
         points = [shown(part.points) if part.is_graded else "" for part in score.parts]
-        total = "refused" if score.refused else shown(score.total) + (" ?" if score.unresolved else "")
         more = [cells[place] for cells in extras.values()]
         table.add_row(
-            Text(plain(score.original)), *points, signed(-score.deduction), *more, total, Text(_failing(score))
+            Text(plain(score.original)), *points, signed(-score.deduction), *more, _total(score), Text(_failing(score))
         )
     return table
+
+
+def _optional_columns(scores: Sequence[SubmissionScore]) -> dict[str, list[str]]:
+    """Maps the title of each optional column to its cells. A column appears only if some student has a value in it."""
+    columns = {
+        "slip days left": ["" if score.slip_days_left is None else str(score.slip_days_left) for score in scores],
+        "by hand": [signed(score.by_hand) for score in scores],
+    }
+    return {title: cells for title, cells in columns.items() if any(cells)}
+
+
+def _total(score: SubmissionScore) -> str:
+    if score.refused:
+        return "refused"
+    return f"{shown(score.total)} ?" if score.unresolved else shown(score.total)
 
 
 def _failing(score: SubmissionScore) -> str:
@@ -64,15 +74,23 @@ def submissions_table(course: Course, facts: Facts, points: Points, download: Ma
     titles, first = facts.roster.titles(), course.parts[0]
     mine = {key: own[first] for key, own in facts.counted().items() if first in own and own[first].name in download}
     for title, key in sorted((titles.get(key, work.original), key) for key, work in mine.items()):
-        work, late = mine[key], ""
+        work = mine[key]
         if isinstance(work, Refusal):
             files = Text(f"refused: {work.reason}", "red")
+            late = ""
         else:
             files = Text(some(sorted(own_files(work.files)), _MOST_NAMES))
-            texts = {part.part: _late(part) for part in points.scores[key].parts if part.part in course.parts}
-            late = texts[first] if len({*texts.values()}) == 1 else "\n".join(map(": ".join, texts.items()))
+            late = _late_in_parts(points.scores[key], course.parts)
         table.add_row(Text(plain(title)), Text(plain(download[work.name].handed_in)), files, late)
     return table
+
+
+def _late_in_parts(score: SubmissionScore, parts: Sequence[str]) -> str:
+    """Returns one text if the lateness is the same in all `parts`, and otherwise a line for each part."""
+    texts = {part.part: _late(part) for part in score.parts if part.part in parts}
+    if len(set(texts.values())) == 1:
+        return texts[parts[0]]
+    return "\n".join(f"{part}: {text}" for part, text in texts.items())
 
 
 def _late(part: PartScore) -> str:

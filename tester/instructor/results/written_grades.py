@@ -120,11 +120,7 @@ class WrittenGrades:
         self.is_any_shown = any(
             grade and cell.shows(grade) for old, cell in known for grade in (old.grade, *old.earlier)
         )
-        files: dict[int, list[tuple[Written, Cell]]] = defaultdict(list)
-        for old, cell in known:
-            if not old.has_arrived and old.found != old.grade:  # an upload would not have changed any other row
-                files[old.file].append((old, cell))
-        self._uploads = {file: _was_uploaded(rows) for file, rows in files.items()}
+        self._uploads = _uploads_by_file(known)
 
     def save(self, store: Store) -> None:
         store.set_fact(_FACT, msgspec.json.encode(self._all).decode())
@@ -223,6 +219,15 @@ def record_file(store: Store, content: bytes) -> None:
 
 def is_written_file(store: Store, content: bytes) -> bool:
     return hashlib.sha256(content).hexdigest() in store.fact(_FILES).split()
+
+
+def _uploads_by_file(known: Iterable[tuple[Written, Cell]]) -> dict[int, bool | None]:
+    """Maps the number of each earlier file to whether it was uploaded, judging by the current cells of its grades."""
+    files: dict[int, list[tuple[Written, Cell]]] = defaultdict(list)
+    for old, cell in known:
+        if not old.has_arrived and old.found != old.grade:  # an upload would not have changed any other row
+            files[old.file].append((old, cell))
+    return {file: _was_uploaded(rows) for file, rows in files.items()}
 
 
 def _was_uploaded(rows: list[tuple[Written, Cell]]) -> bool | None:
