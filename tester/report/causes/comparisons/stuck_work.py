@@ -25,6 +25,7 @@ from tester.base.text import listed, seconds
 from tester.judge import graded_rules
 from tester.judge.convergence import CONVERGES
 from tester.judge.progress import APPLIED_IN_TIME, LEADER_IN_TIME, SAME_TERM
+from tester.judge.trace.faults import PAUSE
 from tester.judge.trace.message_text import words
 from tester.judge.trace.payload_decoding import err_of
 from tester.judge.trace.raft_exchanges import VOTE, Append, Vote, pre_vote_term
@@ -431,7 +432,7 @@ class _EndOfRun:
 
     def _is_paused(self, host: str) -> bool:
         return any(
-            band.kind == "paused" and host in band.hosts and not self._is_old(band.end) for band in self._trace.bands
+            band.fault == PAUSE and host in band.hosts and not self._is_old(band.end) for band in self._trace.bands
         )
 
     def _servers(self) -> list[str]:
