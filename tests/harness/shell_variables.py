@@ -17,9 +17,14 @@ _OF_THE_MACHINE = [
     "PIP_*", "UV_*", "CONDA_*", "MAMBA_*", "SSL_CERT_*", "*_CA_BUNDLE", "*_CA_CERTS", "*_proxy", "*_PROXY",
 ]  # fmt: skip
 _OF_THE_TESTS = [
-    "PYTEST_XDIST_*", "PYTEST_VERSION", "COVERAGE_PROCESS_CONFIG", "RAFTLAB_REWRITE_GOLDEN", "RAFTLAB_*_SEEDS", "TERMS",
+    "PYTEST_XDIST_*",
+    "PYTEST_VERSION",
+    "COVERAGE_PROCESS_CONFIG",
+    "RAFTLAB_REWRITE_GOLDEN",
+    "RAFTLAB_*_SEEDS",
+    "TERMS",
     "TERMS_SEED",
-]  # fmt: skip
+]
 _IS_DONE = "TESTS_HAVE_OWN_VARIABLES"
 """Keeps a pytest that a test starts from removing what the test has set."""
 

@@ -18,9 +18,15 @@ WINE = ROOT / ".venv-windows" / "wine"
 
 def windows(folder, *command, code=0):
     done = subprocess.run(
-        [WINE, *command], cwd=folder, input="", stdout=subprocess.PIPE, stderr=subprocess.STDOUT, check=False,
-        encoding="utf-8", errors="replace",
-    )  # fmt: skip
+        [WINE, *command],
+        cwd=folder,
+        input="",
+        stdout=subprocess.PIPE,
+        stderr=subprocess.STDOUT,
+        check=False,
+        encoding="utf-8",
+        errors="replace",
+    )
     assert done.returncode == code, done.stdout
     assert "Traceback" not in done.stdout, done.stdout
     return done.stdout
@@ -62,8 +68,22 @@ def test_a_failure_is_found_shrunk_replayed_and_drawn(lab):
         lab, "tester", "hunt", "2A", "--solution", "so wrong", "--seed", "1", "--budget", "5s", "--no-dialogues", code=1
     )
     assert "voted for" in hunted or "voted_for" in hunted
-    report = windows(lab, "pytest", "-k", "many_elections", "--runs", "10", "--seed", "1", "-x", "--solution=so wrong",
-                     "-n", "0", "-v", code=1)  # fmt: skip
+    report = windows(
+        lab,
+        "pytest",
+        "-k",
+        "many_elections",
+        "--runs",
+        "10",
+        "--seed",
+        "1",
+        "-x",
+        "--solution=so wrong",
+        "-n",
+        "0",
+        "-v",
+        code=1,
+    )
     printed, (seed,) = re.search(r"replay {2,}(.*)", report)[1], re.findall(r"(?m)^seed {2,}(\d+)", report)
     (lab / "again.bat").write_text(f"{printed} -v\nexit %errorlevel%\n")
     hash_line = re.search(r"hash \w+", report)[0]

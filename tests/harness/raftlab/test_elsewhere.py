@@ -147,10 +147,20 @@ def test_no_conftest_of_a_solution_is_loaded(run, tmp_path):
         ("def test_it(raft_cluster: ...", set()),
     ],
     ids=[
-        "a test", "a method", "a fixture", "a replacement", "a mark", "a request", "an ordinary name", "its own",
-        "its own by name", "an imported one", "a parameter", "no Python",
+        "a test",
+        "a method",
+        "a fixture",
+        "a replacement",
+        "a mark",
+        "a request",
+        "an ordinary name",
+        "its own",
+        "its own by name",
+        "an imported one",
+        "a parameter",
+        "no Python",
     ],
-)  # fmt: skip
+)
 def test_a_fixture_is_used_if_it_is_asked_for_and_nobody_else_defines_it(tmp_path, source, names):
     (tmp_path / "test_it.py").write_text(source)
     used = UsedFixtures()

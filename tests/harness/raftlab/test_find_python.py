@@ -39,9 +39,15 @@ def test_a_real_python_is_described():
 
 @pytest.mark.parametrize(
     "place",
-    ["first/python3.50", "last/python3", "last/python", "versions/3.50/bin/python", "Versions/3.50/bin/python3",
-     ".local/share/uv/python/cpython/bin/python3"],
-)  # fmt: skip
+    [
+        "first/python3.50",
+        "last/python3",
+        "last/python",
+        "versions/3.50/bin/python",
+        "Versions/3.50/bin/python3",
+        ".local/share/uv/python/cpython/bin/python3",
+    ],
+)
 def test_a_newer_python_is_found_behind_an_old_one(tmp_path, place):
     fake(tmp_path / "first/python3", 9)
     newer = fake(tmp_path / place)

@@ -275,8 +275,11 @@ WORKING = {
 """The arguments, the exit code and a piece of the output of each command that needs no reference."""
 
 ABOUT_THE_LAB = (
-    ["dialogues", "2A"], ["hunt", "2A"], ["hunt", "--solution", ROOT], ["replay", "test_many_elections", "--seed", "1"],
-)  # fmt: skip
+    ["dialogues", "2A"],
+    ["hunt", "2A"],
+    ["hunt", "--solution", ROOT],
+    ["replay", "test_many_elections", "--seed", "1"],
+)
 
 
 @pytest.fixture(scope="module")

@@ -62,9 +62,13 @@ def run_graded(lab: Path, solution: Path, tests: list[str]) -> dict[str, int]:
     """Runs pytest in `lab`, which has no harness of its own. Returns the counts of passed and skipped tests."""
     options = ["-n", "0", "-q", "-p", "no:cacheprovider", "--keep-no-failures", "--seed=1", f"--solution={solution}"]
     done = subprocess.run(
-        [sys.executable, "-m", "pytest", *options, *tests], cwd=lab, capture_output=True, text=True, check=False,
+        [sys.executable, "-m", "pytest", *options, *tests],
+        cwd=lab,
+        capture_output=True,
+        text=True,
+        check=False,
         env={**outside_of_pytest(), "PYTHONPATH": str(ROOT)},
-    )  # fmt: skip
+    )
     assert done.returncode == 0, done.stdout + done.stderr
     counts = re.findall(r"(\d+) (passed|skipped)", done.stdout.splitlines()[-1])
     return {outcome: int(count) for count, outcome in counts}

@@ -94,9 +94,15 @@ def test_the_nodes_start_again_and_the_added_one_leads(tmp_path, release):
     folder = unpack(release, tmp_path) / "service"
     program = [sys.executable, "-m", "tests.harness.released.restart_nodes", folder, *addresses_of(release)]
     done = subprocess.run(
-        [*OWN_NETWORK, *program], input=json.dumps([*KEYS]), cwd=ROOT, env=environment(), capture_output=True,
-        text=True, timeout=300, check=False,
-    )  # fmt: skip
+        [*OWN_NETWORK, *program],
+        input=json.dumps([*KEYS]),
+        cwd=ROOT,
+        env=environment(),
+        capture_output=True,
+        text=True,
+        timeout=300,
+        check=False,
+    )
     assert done.returncode == 0, done.stderr
     found = json.loads(done.stdout)
     assert {key: tuple(entry) for key, entry in found["keys"].items()} == KEYS

@@ -161,14 +161,17 @@ def test_a_server_that_prints_without_end_is_stopped(lab, world):
 
 
 def test_a_handler_cannot_swallow_ctrl_c(lab):
-    cluster = lab(BASE + """
+    cluster = lab(
+        BASE
+        + """
     def go(self):
         while True:
             try:
                 self.me += 1
             except BaseException:
                 pass
-""")  # fmt: skip
+"""
+    )
     cluster.spawn(lambda: cluster.server(0).call("go"))
     cluster.spawn(lambda: cluster.coordinator.interrupt(KeyboardInterrupt()))
     with pytest.raises(KeyboardInterrupt):

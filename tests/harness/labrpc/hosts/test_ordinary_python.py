@@ -70,9 +70,14 @@ def test_files_are_private_and_gone_after_a_crash_but_the_run_keeps_a_copy(lab, 
 
 @pytest.mark.parametrize(
     "look",
-    ["dprint(self.log)", "print(self.last())", "last = self.last(); print(last)", "print('x' * 100_000)",
-     "if self.log: logging.warning([each.term for each in self.log])"],
-)  # fmt: skip
+    [
+        "dprint(self.log)",
+        "print(self.last())",
+        "last = self.last(); print(last)",
+        "print('x' * 100_000)",
+        "if self.log: logging.warning([each.term for each in self.log])",
+    ],
+)
 def test_looking_does_not_change_the_run(lab, look):
     def run(source):
         cluster = lab(source)

@@ -148,13 +148,16 @@ def test_no_bare_except_and_no_finally_outlives_a_crash(lab, world):
 
 
 def test_a_crash_answers_pending_control_calls_with_none(lab, world):
-    cluster = lab("""
+    cluster = lab(
+        """
         class Server:
             def __init__(self, ends, me, persister): pass
             def wait(self):
                 time.sleep(5)
                 return "late"
-    """, world=world)  # fmt: skip
+    """,
+        world=world,
+    )
     task = cluster.spawn(lambda: cluster.server(0).call("wait"))
     cluster.sleep(0.1)
     cluster.crash(0)
@@ -163,7 +166,8 @@ def test_a_crash_answers_pending_control_calls_with_none(lab, world):
 
 
 def test_a_reply_of_a_dead_incarnation_is_never_delivered(lab):
-    cluster = lab("""
+    cluster = lab(
+        """
         class Server:
             def __init__(self, ends, me, persister):
                 self.ends = ends
@@ -173,7 +177,9 @@ def test_a_reply_of_a_dead_incarnation_is_never_delivered(lab):
             def slow(self, args: Ping) -> Pong:
                 time.sleep(0.05)
                 return Pong(1)
-    """, latency=0.01)  # fmt: skip
+    """,
+        latency=0.01,
+    )
     task = cluster.spawn(lambda: cluster.server(0).call("ask"))
     cluster.sleep(0.064)  # the reply is on its way
     cluster.crash(1)
@@ -321,7 +327,7 @@ def test_code_that_catches_everything_in_a_c_loop_cannot_hold_up_a_crash(lab):
                 except BaseException:
                     pass
                 return False
-    """)  # fmt: skip
+    """)
     cluster.sleep(0.5)
     cluster.crash(0)
     cluster.sleep(1)

@@ -253,9 +253,13 @@ def test_an_unreliable_network_loses_a_tenth_and_delays_up_to_26_ms(is_reply: bo
 
 def test_a_climate_says_how_much_is_lost_how_late_and_how_often_twice() -> None:
     climate = Climate(
-        spread_ns=4 * MS, late_per_thousand=100, late_ns=20 * MS, lost_per_thousand=50, delay_ns=8 * MS,
+        spread_ns=4 * MS,
+        late_per_thousand=100,
+        late_ns=20 * MS,
+        lost_per_thousand=50,
+        delay_ns=8 * MS,
         duplicated_per_thousand=30,
-    )  # fmt: skip
+    )
     net = network(latency_ns=0, climate=climate)
     quiet = delays(net, 5000)
     assert statistics.fmean(quiet) == pytest.approx(2 * MS + 0.1 * 10 * MS, rel=0.05)

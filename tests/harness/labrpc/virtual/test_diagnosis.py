@@ -182,7 +182,9 @@ def test_a_forgotten_lock_is_named_by_the_servers_line_also_where_threads_stall_
 
 
 def test_a_lock_used_as_a_signal_is_no_deadlock_but_a_warning(lab, world):
-    cluster = lab(BASE + """
+    cluster = lab(
+        BASE
+        + """
     def go(self):
         self.mu.acquire()
         threading.Thread(target=self.later).start()
@@ -195,7 +197,9 @@ def test_a_lock_used_as_a_signal_is_no_deadlock_but_a_warning(lab, world):
         self.mu.release()
         time.sleep(4)
         self.mu.release()
-""", world=world)  # fmt: skip
+""",
+        world=world,
+    )
     assert cluster.server(0).call("go") >= 4.5
     assert any("Server.mu is released by a thread that does not hold it" in text for text in cluster.run.warnings)
 
@@ -213,7 +217,9 @@ def test_a_spin_is_reported_with_its_line_instead_of_hanging(lab, world):
 
 
 def test_a_busy_wait_lets_other_threads_of_the_host_go_on(lab, world):
-    cluster = lab(BASE + """
+    cluster = lab(
+        BASE
+        + """
     def go(self):
         threading.Thread(target=self.set).start()
         while not self.flag:
@@ -222,7 +228,9 @@ def test_a_busy_wait_lets_other_threads_of_the_host_go_on(lab, world):
     def set(self):
         time.sleep(0.01)
         self.flag = True
-""", world=world)  # fmt: skip
+""",
+        world=world,
+    )
     assert 0.01 <= cluster.server(0).call("go") < 0.1
 
 
@@ -279,13 +287,17 @@ def test_a_call_that_waits_for_the_constructor_says_so(lab, world):
 
 
 def test_a_slow_handler_is_slow_in_virtual_time(lab, world):
-    cluster = lab(BASE + """
+    cluster = lab(
+        BASE
+        + """
     def go(self):
         before = time.monotonic()
         for n in range(100_000):
             self.me = n
         return time.monotonic() - before
-""", world=world)  # fmt: skip
+""",
+        world=world,
+    )
     assert 0.01 <= cluster.server(0).call("go") <= 0.1
 
 

@@ -71,12 +71,30 @@ def test_what_cannot_travel_is_named_with_its_fix(value: object) -> None:
 @pytest.mark.parametrize(
     "value",
     [
-        {1}, frozenset({1}), MySet([1]), bytearray(b"x"), PlainData(1), PlainChild(1), PlainEnum.ONE, NamedPair(1, 2),
-        MyInt(1), MyStr("x"), MyList([1]), MyDict(a=1), collections.OrderedDict(a=1), collections.deque([1], 2),
-        collections.defaultdict(list, a=[1]), 1j, exact, WirePair, range(3), uuid.UUID(int=7), re.I | re.M,
+        {1},
+        frozenset({1}),
+        MySet([1]),
+        bytearray(b"x"),
+        PlainData(1),
+        PlainChild(1),
+        PlainEnum.ONE,
+        NamedPair(1, 2),
+        MyInt(1),
+        MyStr("x"),
+        MyList([1]),
+        MyDict(a=1),
+        collections.OrderedDict(a=1),
+        collections.deque([1], 2),
+        collections.defaultdict(list, a=[1]),
+        1j,
+        exact,
+        WirePair,
+        range(3),
+        uuid.UUID(int=7),
+        re.I | re.M,
     ],
     ids=lambda value: type(value).__name__,
-)  # fmt: skip
+)
 def test_what_can_be_copied_can_travel_and_the_judge_passes_it_on_unchanged(value: object) -> None:
     data = encode(value)
     assert (type(decode(data)), decode(data)) == (type(value), value)

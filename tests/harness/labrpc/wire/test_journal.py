@@ -294,9 +294,16 @@ def test_a_newer_journal_is_refused(version: int, partial: bool) -> None:
 @pytest.mark.parametrize("partial", [False, True])
 @pytest.mark.parametrize(
     "data",
-    [b"no journal at all\n", b"\0\0\0\0", b"raftlab-journal 0\n", b"raftlab-journal one\n", b"raftlab-journals",
-     b'{"format": "raftlab-journal", "version": 1}\n', b"\n"],
-)  # fmt: skip
+    [
+        b"no journal at all\n",
+        b"\0\0\0\0",
+        b"raftlab-journal 0\n",
+        b"raftlab-journal one\n",
+        b"raftlab-journals",
+        b'{"format": "raftlab-journal", "version": 1}\n',
+        b"\n",
+    ],
+)
 def test_another_file_is_no_journal(data: bytes, partial: bool) -> None:
     with golden_error(ValueError):
         Journal.read(io.BytesIO(data), partial=partial)
@@ -328,10 +335,19 @@ def test_a_damaged_journal_is_no_partial_one() -> None:
         framed(msgspec.msgpack.encode(["Dropped", 1, 1, "x"]) + b"\xc0"),
     ],
     ids=[
-        "text", "one-byte", "text-event", "none", "too-few-fields", "wrong-type", "no-instant",
-        "unknown-kind", "no-array", "no-utf-8", "too-long",
+        "text",
+        "one-byte",
+        "text-event",
+        "none",
+        "too-few-fields",
+        "wrong-type",
+        "no-instant",
+        "unknown-kind",
+        "no-array",
+        "no-utf-8",
+        "too-long",
     ],
-)  # fmt: skip
+)
 def test_garbage_is_an_error_that_says_where(garbage: bytes) -> None:
     for before in (0, 2):
         data = unended(journal_of(EVENTS[:before])) + garbage

@@ -41,8 +41,13 @@ def test_a_new_leader_repairs_the_logs_of_figure_7(bench: Bench) -> None:
         if name != "leader":
             stage.tell(name, f"had {stage.messages[name]} AppendEntries")
     assert {name: count for name, count in stage.messages.items() if name != "leader"} == {
-        "a": 2, "b": 2, "c": 1, "d": 1, "e": 3, "f": 3,
-    }  # fmt: skip
+        "a": 2,
+        "b": 2,
+        "c": 1,
+        "d": 1,
+        "e": 3,
+        "f": 3,
+    }
 
     stage.story.head("The leader's first own entry replaces what (c) and (d) have in its place:")
     stage.start("leader", "x")

@@ -17,10 +17,16 @@ from tester.instructor.planted_changes import ChangedSolution
 
 ROOT = Path(__file__).parents[4]
 GIT = {
-    "GIT_CONFIG_GLOBAL": os.devnull, "GIT_CONFIG_NOSYSTEM": "1", "GIT_AUTHOR_NAME": "s", "GIT_AUTHOR_EMAIL": "s@x",
-    "GIT_COMMITTER_NAME": "s", "GIT_COMMITTER_EMAIL": "s@x", "GIT_AUTHOR_DATE": "2026-10-02T12:00:00+00:00",
-    "GIT_COMMITTER_DATE": "2026-10-02T12:00:00+00:00", "PATH": os.environ["PATH"],
-}  # fmt: skip
+    "GIT_CONFIG_GLOBAL": os.devnull,
+    "GIT_CONFIG_NOSYSTEM": "1",
+    "GIT_AUTHOR_NAME": "s",
+    "GIT_AUTHOR_EMAIL": "s@x",
+    "GIT_COMMITTER_NAME": "s",
+    "GIT_COMMITTER_EMAIL": "s@x",
+    "GIT_AUTHOR_DATE": "2026-10-02T12:00:00+00:00",
+    "GIT_COMMITTER_DATE": "2026-10-02T12:00:00+00:00",
+    "PATH": os.environ["PATH"],
+}
 
 
 @dataclass(frozen=True)

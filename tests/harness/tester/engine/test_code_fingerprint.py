@@ -214,11 +214,21 @@ def covered() -> dict[str, str]:
 
 def test_help_texts_prompts_pages_the_debugger_and_the_real_clock_do_not_count(covered):
     shown = (
-        "labrpc.real", "labrpc.virtual.debugger", "labrpc.virtual.pdb_prompt", "tester.engine.pytest_", "tester.cli",
-        "tester.plugin", "tester.tools.replay", "tester.report.timeline.html_page", "tester.report.story",
-        "tester.report.timeline.sequence_diagram", "tester.report.timeline.terminal_",
-        "tester.porcupine.visualize", "tester.report.clues.find_clues", "tester.plugin.report",
-    )  # fmt: skip
+        "labrpc.real",
+        "labrpc.virtual.debugger",
+        "labrpc.virtual.pdb_prompt",
+        "tester.engine.pytest_",
+        "tester.cli",
+        "tester.plugin",
+        "tester.tools.replay",
+        "tester.report.timeline.html_page",
+        "tester.report.story",
+        "tester.report.timeline.sequence_diagram",
+        "tester.report.timeline.terminal_",
+        "tester.porcupine.visualize",
+        "tester.report.clues.find_clues",
+        "tester.plugin.report",
+    )
     sources = own_sources()
     assert [name for name in covered if name.startswith(shown) or b"import typer" in sources[name].code] == []
 

@@ -58,17 +58,27 @@ class Session:
         """The exit code, and what was printed, if `typed` comes from a pipe."""
         command = [*(["-m", module] if module else self.command), *arguments]
         done = subprocess.run(
-            [sys.executable, *command], cwd=self.folder, env=self.environment, input=typed, text=True,
-            stdout=subprocess.PIPE, stderr=subprocess.STDOUT, timeout=600,
-        )  # fmt: skip
+            [sys.executable, *command],
+            cwd=self.folder,
+            env=self.environment,
+            input=typed,
+            text=True,
+            stdout=subprocess.PIPE,
+            stderr=subprocess.STDOUT,
+            timeout=600,
+        )
         return done.returncode, done.stdout
 
     def on_terminal(self, *arguments: str) -> pexpect.spawn:
         with forking():
             return pexpect.spawn(
-                sys.executable, [*self.command, *arguments], cwd=str(self.folder), env=self.environment, timeout=600,
+                sys.executable,
+                [*self.command, *arguments],
+                cwd=str(self.folder),
+                env=self.environment,
+                timeout=600,
                 encoding="utf-8",
-            )  # fmt: skip
+            )
 
     @property
     def kept(self) -> list[str]:

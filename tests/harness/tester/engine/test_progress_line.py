@@ -34,9 +34,20 @@ def test_a_log_gets_a_line_every_ten_seconds_at_first_and_every_minute_at_last(c
 
 @pytest.mark.parametrize(
     ("done", "total", "left"),
-    [(100, 101, "5 s"), (10, 16, "10 s"), (10, 32, "40 s"), (10, 210, "7 min"), (10, 4510, "2.5 h"),
-     (1, 3, "40 s"), (3, 500, None), (0, 0, None), (0, 5, None), (5, 5, None), (5, None, None)],
-)  # fmt: skip
+    [
+        (100, 101, "5 s"),
+        (10, 16, "10 s"),
+        (10, 32, "40 s"),
+        (10, 210, "7 min"),
+        (10, 4510, "2.5 h"),
+        (1, 3, "40 s"),
+        (3, 500, None),
+        (0, 0, None),
+        (0, 5, None),
+        (5, 5, None),
+        (5, None, None),
+    ],
+)
 def test_the_rest_is_taken_to_go_as_fast_as_the_work_so_far(clock, done, total, left):
     log = io.StringIO()
     with ProgressLine(Console(file=log, width=10), "") as line:

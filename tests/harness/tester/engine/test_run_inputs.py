@@ -36,13 +36,23 @@ def cases(case):
     return case["results"], Path(__file__).parents[2] / "data", open(NAME), Path(__file__).parent / "../above.txt"
 """
 INPUTS = (
-    str(OURS), "tests/labs/cases.json", "tests/labs/more/1.bin", "tests/labs/helper.py", "tests/labs/linked/a.txt",
-    "data/deep/a.txt", "beside.json", "tests/above.txt",
-)  # fmt: skip
+    str(OURS),
+    "tests/labs/cases.json",
+    "tests/labs/more/1.bin",
+    "tests/labs/helper.py",
+    "tests/labs/linked/a.txt",
+    "data/deep/a.txt",
+    "beside.json",
+    "tests/above.txt",
+)
 OTHERS = (
-    "results/class.csv", "notes.txt", "tests/labs/.DS_Store", "tests/labs/.test_2a_ours.py.swp",
-    "tests/labs/cases.json~", "tests/labs/__pycache__/helper.pyc",
-)  # fmt: skip
+    "results/class.csv",
+    "notes.txt",
+    "tests/labs/.DS_Store",
+    "tests/labs/.test_2a_ours.py.swp",
+    "tests/labs/cases.json~",
+    "tests/labs/__pycache__/helper.pyc",
+)
 
 
 @pytest.fixture(autouse=True)

@@ -34,10 +34,12 @@ def _edn(value):
 
 def _maps(events, more="", between=", "):
     return [
-        "{" + between.join((f":process {process}", f":type :{kind}", f":f :{f}", f":value {_edn(value)}"))
-        + more.format(n=n, error=ERROR if kind == "info" else "nil") + "}"
+        "{"
+        + between.join((f":process {process}", f":type :{kind}", f":f :{f}", f":value {_edn(value)}"))
+        + more.format(n=n, error=ERROR if kind == "info" else "nil")
+        + "}"
         for n, (process, kind, f, value) in enumerate(events)
-    ]  # fmt: skip
+    ]
 
 
 def _log(prefix, noise=""):

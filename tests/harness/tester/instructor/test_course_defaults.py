@@ -62,12 +62,17 @@ def meaning(line: str, course: str, path: str = "course.toml") -> tuple:
         ("grade --parts 2A", f"c/2A.zip --hidden-seed-file c/secret --submitted c/late-2A.csv {COMMON}"),
         ("grade bo --parts 2B --seeds s --at-deadline", f"--teams c/teams.csv {COMMON}"),
         ("grade bo --parts 2A,2C --hidden-seed s --submitted l", COMMON),
-        ("gradebook --parts 2A", "c/gradebook.csv --grades c/grades --out u --feedback f.zip --of 100 "
-         "--names c/names.csv --missing-as-zero --comments"),
-        ("gradebook l --parts 2B --of 0 --missing-as-zero --names n",
-         "--grades c/grades --out u --feedback f.zip --column 'Log replication (4712)' --comments"),
+        (
+            "gradebook --parts 2A",
+            "c/gradebook.csv --grades c/grades --out u --feedback f.zip --of 100 "
+            "--names c/names.csv --missing-as-zero --comments",
+        ),
+        (
+            "gradebook l --parts 2B --of 0 --missing-as-zero --names n",
+            "--grades c/grades --out u --feedback f.zip --column 'Log replication (4712)' --comments",
+        ),
     ],
-)  # fmt: skip
+)
 def test_keys_mean_what_their_options_mean(short, rest):
     line = f"{short} --course c/course.toml"
     assert meaning(line, EXAMPLE, "c/course.toml") == meaning(f"{line} {rest}", "", "c/course.toml")

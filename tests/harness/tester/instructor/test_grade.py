@@ -299,10 +299,22 @@ def test_files_of_others_among_the_results_are_left_alone(folder, students):
 def process(students: list[Student], *tester: str, runs: int) -> subprocess.Popen[str]:
     """A grading by `tester`, Python's arguments for it."""
     command = [
-        sys.executable, *(tester or ("-c", short_parts.main(short_parts.ONE))), "grade",
-        *[str(student.path) for student in students], "--parts", "2A", "--runs", str(runs),
-        "--hidden-seed-file", "secret", "--out", "out", "-n", "2", "--allow-unsandboxed",
-    ]  # fmt: skip
+        sys.executable,
+        *(tester or ("-c", short_parts.main(short_parts.ONE))),
+        "grade",
+        *[str(student.path) for student in students],
+        "--parts",
+        "2A",
+        "--runs",
+        str(runs),
+        "--hidden-seed-file",
+        "secret",
+        "--out",
+        "out",
+        "-n",
+        "2",
+        "--allow-unsandboxed",
+    ]
     environment = {**os.environ, "PYTHONPATH": str(ROOT)}
     return subprocess.Popen(command, env=environment, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True)
 

@@ -41,9 +41,23 @@ def grade(folder: Path, out: str, *before: str) -> str:
     """Grades the class in `folder`; returns standard error."""
     (folder / "secret").write_text(SECRET)
     command = [
-        *before, sys.executable, "-c", short_parts.main(short_parts.TWO), "grade", "class", "--parts", "2A",
-        "--runs", "1", "--hidden-seed-file", "secret", "--out", out, "-n", "1",
-    ]  # fmt: skip
+        *before,
+        sys.executable,
+        "-c",
+        short_parts.main(short_parts.TWO),
+        "grade",
+        "class",
+        "--parts",
+        "2A",
+        "--runs",
+        "1",
+        "--hidden-seed-file",
+        "secret",
+        "--out",
+        out,
+        "-n",
+        "1",
+    ]
     environment = {**os.environ, "PYTHONPATH": str(ROOT)}
     done = subprocess.run(command, cwd=folder, env=environment, capture_output=True, text=True, check=False)
     assert done.returncode == 0, done.stderr

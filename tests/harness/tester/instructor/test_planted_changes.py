@@ -44,13 +44,24 @@ def test_changes_in_several_files_and_several_in_one(root, tmp_path):
     ]
     solution = ChangedSolution("mutant x", root, "", changes)
     assert written(solution, tmp_path / "out") == {
-        "kvraft/clerk.py": "patience = 9\n", "raft/log.py": "first = 1\n", "raft/raft.py": "vote = term = 7\n",
-    }  # fmt: skip
+        "kvraft/clerk.py": "patience = 9\n",
+        "raft/log.py": "first = 1\n",
+        "raft/raft.py": "vote = term = 7\n",
+    }
     assert (root / "raft/raft.py").read_text() == FILES["raft/raft.py"]
     assert solution.difference().splitlines() == [
-        "--- a/raft/raft.py", "+++ b/raft/raft.py", "@@ -1,2 +1 @@", "-term = 1", "-vote = 2", "+vote = term = 7",
-        "--- a/kvraft/clerk.py", "+++ b/kvraft/clerk.py", "@@ -1 +1 @@", "-patience = 1", "+patience = 9",
-    ]  # fmt: skip
+        "--- a/raft/raft.py",
+        "+++ b/raft/raft.py",
+        "@@ -1,2 +1 @@",
+        "-term = 1",
+        "-vote = 2",
+        "+vote = term = 7",
+        "--- a/kvraft/clerk.py",
+        "+++ b/kvraft/clerk.py",
+        "@@ -1 +1 @@",
+        "-patience = 1",
+        "+patience = 9",
+    ]
 
 
 def test_a_shared_file_is_copied_and_can_be_changed(root, tmp_path):

@@ -311,12 +311,15 @@ def test_similar_failures_are_counted_and_only_the_first_is_shown_in_full(run_py
     text = result.stdout.str()
     assert text.count("What happened") == 1
     assert "FAILED" not in text
-    result.stdout.fnmatch_lines([
-        "test_many_elections: 3 of 3 runs failed, alike",
-        "     3 runs: server * voted for * and for * in term * (§5.2: at most one vote per term) at * s",
-        "             seeds 1, 2, 3",
-        "one report is shown for each kind of failure; *",
-    ], consecutive=True)  # fmt: skip
+    result.stdout.fnmatch_lines(
+        [
+            "test_many_elections: 3 of 3 runs failed, alike",
+            "     3 runs: server * voted for * and for * in term * (§5.2: at most one vote per term) at * s",
+            "             seeds 1, 2, 3",
+            "one report is shown for each kind of failure; *",
+        ],
+        consecutive=True,
+    )
 
 
 def test_runs_that_fail_before_there_is_a_cluster_are_counted_too(run_pytest, tmp_path):

@@ -13,10 +13,26 @@ from tester.plugin import spread_runs
 from tester.plugin.run_times import RUN_TIMES, RunTimes
 
 WANTED = {
-    "runs": "100", "clock": "virtual", "numprocesses": None, "tx": [], "collectonly": False, "usepdb": False,
-    "trace": False, "capture": "fd", "shrunk": None, "solution": None, "verbose": 0, "help": False, "watch": False,
-    "markexpr": "", "keyword": "", "file_or_dir": [], "deselect": None, "servers": "threads", "maxschedchunk": None,
-}  # fmt: skip
+    "runs": "100",
+    "clock": "virtual",
+    "numprocesses": None,
+    "tx": [],
+    "collectonly": False,
+    "usepdb": False,
+    "trace": False,
+    "capture": "fd",
+    "shrunk": None,
+    "solution": None,
+    "verbose": 0,
+    "help": False,
+    "watch": False,
+    "markexpr": "",
+    "keyword": "",
+    "file_or_dir": [],
+    "deselect": None,
+    "servers": "threads",
+    "maxschedchunk": None,
+}
 
 
 def workers(folder: Path, **changes: object) -> object:
@@ -42,10 +58,20 @@ def test_a_hundred_runs_take_all_cores(tmp_path):
 
 @pytest.mark.parametrize(
     "changes",
-    [{"runs": "9"}, {"runs": "many"}, {"clock": "real"}, {"collectonly": True}, {"usepdb": True}, {"trace": True},
-     {"capture": "no"}, {"shrunk": "run.json"}, {"help": True}, {"watch": True}],
+    [
+        {"runs": "9"},
+        {"runs": "many"},
+        {"clock": "real"},
+        {"collectonly": True},
+        {"usepdb": True},
+        {"trace": True},
+        {"capture": "no"},
+        {"shrunk": "run.json"},
+        {"help": True},
+        {"watch": True},
+    ],
     ids=str,
-)  # fmt: skip
+)
 def test_what_needs_one_process_has_one(tmp_path, changes):
     assert workers(tmp_path, **changes) is None
 

@@ -24,10 +24,16 @@ from tests.harness.conftest import ROOT
 from tests.harness.kvraft.service.simulated.service_judge import ServiceJudge
 
 _UNDER_TEST = (
-    "kvraft/rpc.py", "kvraft/store.py", "kvraft/service/consensus", "kvraft/service/node",
+    "kvraft/rpc.py",
+    "kvraft/store.py",
+    "kvraft/service/consensus",
+    "kvraft/service/node",
     "kvraft/service/net/readiness.py",
-    "labrpc/storage/durable_log.py", "labrpc/storage/files.py", "labrpc/storage/wal.py", "raft",
-)  # fmt: skip
+    "labrpc/storage/durable_log.py",
+    "labrpc/storage/files.py",
+    "labrpc/storage/wal.py",
+    "raft",
+)
 _ONLY_COMPUTE = (
     "kvraft.service.kvraft_pb2",
     "labrpc.wire.codec",

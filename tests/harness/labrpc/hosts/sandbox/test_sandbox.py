@@ -177,16 +177,21 @@ def test_it_works_for_the_systems_python_too(tmp_path):
     python = "/usr/bin/python3"
     known = subprocess.run(
         [python, "-c", "import sys; print('.'.join(map(str, sys.version_info[:2])))"],
-        capture_output=True, text=True, check=False,
-    )  # fmt: skip
+        capture_output=True,
+        text=True,
+        check=False,
+    )
     here = ".".join(map(str, sys.version_info[:2]))
     if known.returncode or known.stdout.strip() != here or os.path.realpath(python) == os.path.realpath(sys.executable):
         pytest.skip(NotApplicable(f"there is no other Python {here} of the system's"))
     packages = [str(ROOT), *(path for path in sys.path if path.endswith("site-packages"))]
     done = subprocess.run(
         [python, "-c", "from tester.clusters.run import protections; print(protections())"],
-        capture_output=True, text=True, env={"PYTHONPATH": ":".join(packages), "PATH": os.environ["PATH"]}, check=False,
-    )  # fmt: skip
+        capture_output=True,
+        text=True,
+        env={"PYTHONPATH": ":".join(packages), "PATH": os.environ["PATH"]},
+        check=False,
+    )
     assert done.stdout.strip() == str(dict.fromkeys(PROTECTIONS, "")), done.stderr
 
 

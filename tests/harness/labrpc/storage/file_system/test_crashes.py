@@ -135,7 +135,7 @@ def test_a_replaced_file_is_safe_only_with_both_syncs(shells, before, after, pos
         ),
     ],
     ids=["remove", "truncate", "synced", "lost directory", "moved", "two renames", "O_SYNC", "mmap", "during a sync"],
-)  # fmt: skip
+)
 def test_power_loss_has_exactly_these_outcomes(shells, lines, possible):
     found = outcomes(shells, lines, world={"schedule": "none"}, files={"f": "old"})
 

@@ -83,7 +83,10 @@ def test_threads_share_a_buffer_that_waits(shells):
 
 def test_each_loop_finalizes_its_own_generators(shells):
     before = sys.get_asyncgen_hooks()
-    finalized = shells().server(0).run("""
+    finalized = (
+        shells()
+        .server(0)
+        .run("""
         import asyncio
         async def rows(loop):
             try:
@@ -99,7 +102,8 @@ def test_each_loop_finalizes_its_own_generators(shells):
             result.append("slept")
         result, other = [], threading.Thread(target=asyncio.run, args=(main(),))
         other.start(); asyncio.run(main()); other.join()
-    """)  # fmt: skip
+    """)
+    )
 
     assert finalized == [True, True, "slept", "slept"]
     assert sys.get_asyncgen_hooks() == before
@@ -119,7 +123,10 @@ def test_a_host_reads_its_packages_data_and_changes_only_a_copy(tmp_path, monkey
     monkeypatch.syspath_prepend(tmp_path)
     run = Run(1, Options())
 
-    seen = OwnCluster(run, "with_data:Shell", 1, settings=ProjectSettings(tmp_path)).server(0).run("""
+    seen = (
+        OwnCluster(run, "with_data:Shell", 1, settings=ProjectSettings(tmp_path))
+        .server(0)
+        .run("""
         sql = pathlib.Path(os.path.dirname(__file__), "sql")
         result = [(sql / "../../outside").exists()]
         try:
@@ -132,7 +139,8 @@ def test_a_host_reads_its_packages_data_and_changes_only_a_copy(tmp_path, monkey
         with open("schema", "a") as file:
             file.write("er")
         result.append(open("schema").read())
-    """)  # fmt: skip
+    """)
+    )
     run.discard()
 
     assert seen == [False, errno.EROFS, ["new", "schema"], "older"]

@@ -24,11 +24,22 @@ SUITES = [
     *(
         (f"test_asyncio.test_{name}", ".*")
         for name in (
-            "buffered_proto", "context", "events", "futures", "locks", "queues", "server", "sock_lowlevel", "streams",
-            "taskgroups", "threads", "timeouts", "waitfor",
+            "buffered_proto",
+            "context",
+            "events",
+            "futures",
+            "locks",
+            "queues",
+            "server",
+            "sock_lowlevel",
+            "streams",
+            "taskgroups",
+            "threads",
+            "timeouts",
+            "waitfor",
         )
     ),
-]  # fmt: skip
+]
 """(module, a pattern for its classes)"""
 
 LEFT_OUT = {

@@ -125,9 +125,16 @@ def test_a_socket_that_is_dropped_is_closed_and_with_unread_data_reset(connected
 
 @pytest.mark.parametrize(
     ("host", "port", "told"),
-    [("localhost", 80, None), ("10.0.0.1", 80, None), ("0", 81, "ECONNREFUSED"), ("127.0.0.1", 81, "ECONNREFUSED"),
-     ("1", 80, "ECONNREFUSED"), ("192.0.2.1", 80, "ENETUNREACH"), ("nobody.invalid", 80, "gaierror")],
-)  # fmt: skip
+    [
+        ("localhost", 80, None),
+        ("10.0.0.1", 80, None),
+        ("0", 81, "ECONNREFUSED"),
+        ("127.0.0.1", 81, "ECONNREFUSED"),
+        ("1", 80, "ECONNREFUSED"),
+        ("192.0.2.1", 80, "ENETUNREACH"),
+        ("nobody.invalid", 80, "gaierror"),
+    ],
+)
 def test_only_hosts_of_the_cluster_are_reached(build, host, port, told):
     cluster = build("Peer", 2)
     cluster.server(0).listen(80, "localhost")

@@ -99,9 +99,11 @@ def test_a_test_decides_where_threads_stall_whatever_the_seed_draws(schedule: st
             disturbance = Disturbance(Streams(seed), schedule)
             disturbance.stall(where)
             settings[where] = [
-                disturbance.mean_gap_of("0"), disturbance.locks_between_stalls, disturbance.stalls_calls_only,
+                disturbance.mean_gap_of("0"),
+                disturbance.locks_between_stalls,
+                disturbance.stalls_calls_only,
                 disturbance.stretch_steps,
-            ]  # fmt: skip
+            ]
         assert settings == {"locks": [0, 3, False, 0], "steps": [5, 0, False, 0], "calls": [5, 0, True, 0]}
 
 

@@ -344,9 +344,12 @@ def test_public_seeds_come_from_a_file(tmp_path):
     path.write_text("# of this year\n7\n\n0x10  # sixteen\n9223372036854775807\n")
     assert read_seeds(path).seeds == (7, 16, (1 << 63) - 1)
     for text, expected in (
-        ("x", "line 1: x is not a number"), ("-1", "seed -1 is not in 0.."), (str(1 << 63), "is not in 0.."),
-        ("1\n1", "seed 1 occurs twice"), ("", "there are no seeds"),
-    ):  # fmt: skip
+        ("x", "line 1: x is not a number"),
+        ("-1", "seed -1 is not in 0.."),
+        (str(1 << 63), "is not in 0.."),
+        ("1\n1", "seed 1 occurs twice"),
+        ("", "there are no seeds"),
+    ):
         path.write_text(text)
         with pytest.raises(UsageError, match=expected):
             read_seeds(path)

@@ -64,9 +64,18 @@ def test_what_a_repository_configures_is_not_run(repository, tmp_path):
     (repository / ".gitattributes").write_text("*.py filter=evil diff=evil\n")
     commit(repository, "attributes")
     for key in (
-        "core.fsmonitor", "core.sshCommand", "core.pager", "filter.evil.smudge", "filter.evil.clean", "gpg.program",
-        "diff.evil.textconv", "diff.external", "uploadpack.packObjectsHook", "core.editor", "alias.ls-tree",
-    ):  # fmt: skip
+        "core.fsmonitor",
+        "core.sshCommand",
+        "core.pager",
+        "filter.evil.smudge",
+        "filter.evil.clean",
+        "gpg.program",
+        "diff.evil.textconv",
+        "diff.external",
+        "uploadpack.packObjectsHook",
+        "core.editor",
+        "alias.ls-tree",
+    ):
         git(repository, "config", key, str(script))
     git(repository, "config", "log.showSignature", "true")
     mark.unlink(missing_ok=True)

@@ -37,12 +37,22 @@ def tar_of(kind: bytes, name: str = "raft/link.py", **fields: object) -> tarfile
 @pytest.mark.parametrize(
     "name",
     [
-        "/raft/x.py", "//raft/x.py", "C:/raft/x.py", "C:\\raft\\x.py", "\\raft\\x.py", "../raft/x.py",
-        "raft/../../x.py", "raft/..", "a\\..\\..\\x.py", "raft\\x.py",
-        "raft/" + "a" * 256 + ".py", "a/" * 65 + "x", "raft/" + "d/" * 2100 + "x.py",
+        "/raft/x.py",
+        "//raft/x.py",
+        "C:/raft/x.py",
+        "C:\\raft\\x.py",
+        "\\raft\\x.py",
+        "../raft/x.py",
+        "raft/../../x.py",
+        "raft/..",
+        "a\\..\\..\\x.py",
+        "raft\\x.py",
+        "raft/" + "a" * 256 + ".py",
+        "a/" * 65 + "x",
+        "raft/" + "d/" * 2100 + "x.py",
     ],
     ids=lambda name: ascii(name)[:24],
-)  # fmt: skip
+)
 def test_a_path_that_no_honest_program_writes_is_refused(tmp_path, name):
     for archive in (
         make_zip(tmp_path / "s.zip", {**GOOD, name: b""}),
@@ -54,11 +64,16 @@ def test_a_path_that_no_honest_program_writes_is_refused(tmp_path, name):
 @pytest.mark.parametrize(
     "name",
     [
-        "raft/x\N{COMBINING DIAERESIS}.py", "raft/\N{LATIN SMALL LIGATURE FI}.py", "raft/аpp.py", "raft/x\n.py",
-        "raft/x\x1b[2J.py", "raft/\u202eyp.x.py", "raft/\u200bx.py",
+        "raft/x\N{COMBINING DIAERESIS}.py",
+        "raft/\N{LATIN SMALL LIGATURE FI}.py",
+        "raft/аpp.py",
+        "raft/x\n.py",
+        "raft/x\x1b[2J.py",
+        "raft/\u202eyp.x.py",
+        "raft/\u200bx.py",
     ],
     ids=ascii,
-)  # fmt: skip
+)
 def test_names_that_look_like_others_are_refused(tmp_path, name):
     for archive in (
         make_zip(tmp_path / "s.zip", {**GOOD, name: b""}),
@@ -101,12 +116,15 @@ def test_a_file_that_is_a_folder_too_is_refused_and_the_others_go_on(tmp_path):
 @pytest.mark.parametrize(
     "info",
     [
-        tar_of(tarfile.SYMTYPE, linkname="/etc/passwd"), tar_of(tarfile.LNKTYPE, linkname="raft/__init__.py"),
-        tar_of(tarfile.CHRTYPE, devmajor=1, devminor=5), tar_of(tarfile.BLKTYPE), tar_of(tarfile.FIFOTYPE),
+        tar_of(tarfile.SYMTYPE, linkname="/etc/passwd"),
+        tar_of(tarfile.LNKTYPE, linkname="raft/__init__.py"),
+        tar_of(tarfile.CHRTYPE, devmajor=1, devminor=5),
+        tar_of(tarfile.BLKTYPE),
+        tar_of(tarfile.FIFOTYPE),
         tar_of(tarfile.SYMTYPE, "kvraft", linkname=".."),
     ],
     ids=["symlink", "hardlink", "char", "block", "fifo", "folder"],
-)  # fmt: skip
+)
 def test_links_and_devices_are_refused(tmp_path, info):
     files = [(name, content) for name, content in GOOD.items() if not name.startswith("kvraft")]
     assert "only files and folders are allowed" in reason(make_tar(tmp_path / "s.tar", [*files, (info, b"")]))

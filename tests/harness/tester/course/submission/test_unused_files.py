@@ -53,7 +53,7 @@ def test_a_faulty_file_that_the_part_does_not_import_is_left_out_with_a_note(tmp
         ({"raft/__init__.py": b"from .log import a", "raft/log/a.py": b"from .. import x"}, "raft/x.py", "2A"),
     ],
     ids=["its package", "another package", "indirectly"],
-)  # fmt: skip
+)
 def test_a_faulty_file_that_the_part_imports_is_refused(tmp_path, imports, faulty, part):
     (taken,) = take_all([str(make_zip(tmp_path / "ada.zip", {**GOOD, **imports, faulty: LATIN}))], parts=[part])
     assert taken.result.reason.startswith(f"{faulty} is not UTF-8")

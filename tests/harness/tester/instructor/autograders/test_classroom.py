@@ -119,11 +119,19 @@ def test_classroom50s_result_has_whole_points(classroom50, statuses, score, stat
     result = json.loads((classroom50 / "result.json").read_text(), parse_float=pytest.fail)
     assert re.fullmatch(r"\d{4}-\d\d-\d\dT\d\d:\d\d:\d\dZ", result.pop("datetime"))
     assert result == {
-        "schema": "classroom50/result/v1", "classroom": "ds", "assignment": "lab2a", "assignment_type": "individual",
-        "owner": "ann", "submission": "submit/1", "commit": "c", "release": "r", "review": "v",
-        "score": score, "max-score": 8,
+        "schema": "classroom50/result/v1",
+        "classroom": "ds",
+        "assignment": "lab2a",
+        "assignment_type": "individual",
+        "owner": "ann",
+        "submission": "submit/1",
+        "commit": "c",
+        "release": "r",
+        "review": "v",
+        "score": score,
+        "max-score": 8,
         "tests": [{"test-name": "2A test_x", "passed": score == 8, "score": score, "max-score": 8}],
-    }  # fmt: skip
+    }
     assert outputs(classroom50) == {"status": status, "summary": summary}
     assert (classroom50 / "release-body.md").read_text().startswith(f"## {summary}\n")
 

@@ -158,8 +158,9 @@ def test_the_zip_holds_what_grades_and_no_solution(inputs: tuple[Path, Path]) ->
     } < modes.keys()
     assert (modes["setup.sh"], modes["run_autograder"], modes["secret"]) == (0o755, 0o755, 0o600)
     assert [name for name in modes if name.startswith(("raftlab/raft/", "raftlab/kvraft/"))] == [
-        "raftlab/kvraft/__init__.py", "raftlab/raft/__init__.py",
-    ]  # fmt: skip
+        "raftlab/kvraft/__init__.py",
+        "raftlab/raft/__init__.py",
+    ]
     assert not [name for name in modes if "__pycache__" in name or name.endswith(".pyc") or "mutants/" in name]
     assert [name for name, text in texts.items() if SECRET in text] == ["secret"]
     solution = {path.read_text() for package in ("raft", "kvraft") for path in (ROOT / package).rglob("*.py")}
@@ -319,7 +320,7 @@ def test_a_fault_is_one_failed_test_that_explains_it() -> None:
         ({"created_at": "2026-10-03T11:59:00", "assignment": {"due_date": DUE}}, 0.0),
         ([], 0.0),
     ],
-)  # fmt: skip
+)
 def test_lateness_is_that_of_the_metadata(tmp_path: Path, metadata: object, days: float) -> None:
     (tmp_path / "m.json").write_text(json.dumps(metadata))
     assert days_late(tmp_path / "m.json") == pytest.approx(days)

@@ -205,10 +205,20 @@ def test_of_several_archives_the_one_with_the_work_is_graded(tmp_path):
     one, other = zipped(work("one")), zipped(work("other"))
     empty = zipped({"readme": b""})
     folder = unpacked(
-        {"ann/a.zip": one, "ann/b.zip": empty, "bob/a.zip": one, "bob/b.zip": other, "cid/a.zip": empty,
-         "dan/a.zip": one, "dan/again.zip": one, "eve_1_2_a.py": b"", "fay_2_3_a.pdf": b"", "fay_2_text.html": b""},
+        {
+            "ann/a.zip": one,
+            "ann/b.zip": empty,
+            "bob/a.zip": one,
+            "bob/b.zip": other,
+            "cid/a.zip": empty,
+            "dan/a.zip": one,
+            "dan/again.zip": one,
+            "eve_1_2_a.py": b"",
+            "fay_2_3_a.pdf": b"",
+            "fay_2_text.html": b"",
+        },
         tmp_path / "class",
-    )  # fmt: skip
+    )
     assert found(folder) == {
         "ann": "one",
         "bob": "a.zip and b.zip differ, and each could be the submission: submit only one",

@@ -82,11 +82,25 @@ PLAIN = "name,days_late\r\njdoe,1.5\r\nZoë Müller,2\r\n"
         f"{PLAIN}asmith,-3\r\nwho left,0\r\n",
     ],
     ids=[
-        "plain", "byte-order mark", "unicode text", "big endian", "cp1252", "mac", "semicolons", "sep", "decimal comma",
-        "title", "trailing commas", "header in words", "quotes", "other spelling", "no accents", "empty and twice",
+        "plain",
+        "byte-order mark",
+        "unicode text",
+        "big endian",
+        "cp1252",
+        "mac",
+        "semicolons",
+        "sep",
+        "decimal comma",
+        "title",
+        "trailing commas",
+        "header in words",
+        "quotes",
+        "other spelling",
+        "no accents",
+        "empty and twice",
         "early",
     ],
-)  # fmt: skip
+)
 def test_a_list_says_the_same_however_it_was_saved(tmp_path, content):
     assert late(tmp_path / "late.csv", content) == {"jdoe": 1.5, "Zoë Müller": 2.0}
 
@@ -324,7 +338,7 @@ NEW_YORK = 'timezone = "America/New_York"\n'
         '"seconds_late": 88200}]',
     ],
     ids=["offset", "utc", "gradescope", "moodle", "moodle without a time", "canvas"],
-)  # fmt: skip
+)
 def test_the_day_on_which_summer_time_ends_is_one_day_or_there_is_a_warning(tmp_path, content):
     path = tmp_path / "late.csv"
     assert late(path, content, ["ann"], NEW_YORK + AUTUMN) == {"ann": 1}

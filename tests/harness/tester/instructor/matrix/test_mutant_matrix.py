@@ -174,10 +174,16 @@ def test_a_mutant_is_caught_in_a_worker_process_and_its_report_is_measured_once(
 
 def test_a_sample_of_the_mistakes_is_caught():
     names = [
-        "applier-not-woken", "candidate-defies-the-leader", "clerk-never-changes-server", "leader-silent-at-first",
-        "newer-version-is-fine", "own-vote-not-restored", "reader-waits-with-the-lock", "snapshot-sent-for-ever",
+        "applier-not-woken",
+        "candidate-defies-the-leader",
+        "clerk-never-changes-server",
+        "leader-silent-at-first",
+        "newer-version-is-fine",
+        "own-vote-not-restored",
+        "reader-waits-with-the-lock",
+        "snapshot-sent-for-ever",
         "vote-outlives-its-term",
-    ]  # fmt: skip
+    ]
     result = command_line(*names, "--runs", "12", "--json", "out.json")
     assert result.exit_code == 0, result.output
     assert f"in all: {len(names)} of {len(names)} caught (100 %)" in result.output

@@ -130,12 +130,31 @@ def leave(project: Path, *files: str) -> None:
 def test_what_editors_systems_and_tools_leave_is_no_part_of_the_project(project, manifest):
     leave(
         project,
-        ".DS_Store", "labrpc/._codec.py", "docs/Thumbs.db", "docs/desktop.ini", "docs/Icon\r",
-        ".vscode/settings.json", "tester/judge/.idea/x.xml", "raftlab.iml", "tester/judge/.answers.py.swp",
-        "labrpc/wire/codec.py~", "labrpc/#codec.py#", "labrpc/wire/codec.py.orig", "tests/labs/test_2a_election.py.bak",
-        ".coverage", "htmlcov/index.html", ".tox/py312/x", "tests/labs/__pycache__/x.pyc", ".python-version", ".envrc",
-        "node_modules/x/index.js", ".venv-3.12/lib/x.py", ".raftlab/x", ".git/config", "raftlab.egg-info/PKG-INFO",
-    )  # fmt: skip
+        ".DS_Store",
+        "labrpc/._codec.py",
+        "docs/Thumbs.db",
+        "docs/desktop.ini",
+        "docs/Icon\r",
+        ".vscode/settings.json",
+        "tester/judge/.idea/x.xml",
+        "raftlab.iml",
+        "tester/judge/.answers.py.swp",
+        "labrpc/wire/codec.py~",
+        "labrpc/#codec.py#",
+        "labrpc/wire/codec.py.orig",
+        "tests/labs/test_2a_election.py.bak",
+        ".coverage",
+        "htmlcov/index.html",
+        ".tox/py312/x",
+        "tests/labs/__pycache__/x.pyc",
+        ".python-version",
+        ".envrc",
+        "node_modules/x/index.js",
+        ".venv-3.12/lib/x.py",
+        ".raftlab/x",
+        ".git/config",
+        "raftlab.egg-info/PKG-INFO",
+    )
     assert load_manifest(project).files == manifest.files
 
 
@@ -166,18 +185,20 @@ def test_what_git_ignores_on_this_machine_is_no_part_of_the_project(project, man
         ('left_out = ["FREE", "LONGEST_PAUSE"]', 'left_out = ["FREE"]', "whether students get LONGEST_PAUSE"),
         ('given = ["StateMachine"]', 'given = ["StateMachine", "Counter"]', "Counter no longer exists"),
         ('cut."RSM.submit"', 'cut."RSM.submitted"', "RSM.submitted no longer exists"),
-        ('[absence]', '[absence]\nextra = 1', "unknown field `extra`"),
-        ('lines = [', 'lines = ["no such line at all, anywhere", ', "is no longer a line of the solution"),
-        ('tables = [', 'tables = ["tool.black", ', (
-            "names the key tool.black, which no longer exists in pyproject.toml"
-)),
-        ('addopts_without = [', 'addopts_without = ["-q", ', "addopts in pyproject.toml no longer contain -q"),
+        ("[absence]", "[absence]\nextra = 1", "unknown field `extra`"),
+        ("lines = [", 'lines = ["no such line at all, anywhere", ', "is no longer a line of the solution"),
+        (
+            "tables = [",
+            'tables = ["tool.black", ',
+            ("names the key tool.black, which no longer exists in pyproject.toml"),
+        ),
+        ("addopts_without = [", 'addopts_without = ["-q", ', "addopts in pyproject.toml no longer contain -q"),
         ('[modules."kvraft/lock.py"]', '[modules."kvraft/locks.py"]', "under only one of `made` and `modules`"),
         ('given = ["StateMachine"]', 'given = "StateMachine"', "expected `array`, got `str`"),
-        ('tables =', 'tables', "tester/instructor/release/release.toml is not TOML: "),
+        ("tables =", "tables", "tester/instructor/release/release.toml is not TOML: "),
     ],
     ids=range(14),
-)  # fmt: skip
+)
 def test_a_release_toml_that_does_not_fit_is_an_error(project, before, after, complaint):
     change(project / FILE, before, after)
     with pytest.raises(UsageError, match=complaint):
@@ -202,7 +223,7 @@ def test_a_release_toml_from_the_time_of_setup_py_gives_the_same_tree(project, m
         ("kvraft/lock.py", 'FREE = ""', 'FREE = ""\nHELD = "held"', "whether students get HELD"),
     ],
     ids=["a new method", "another name", "another statement", "another message", "a new constant"],
-)  # fmt: skip
+)
 def test_a_reference_that_has_moved_on_stops_the_release(project, file, before, after, complaint):
     change(project / file, before, after)
     with pytest.raises(UsageError, match=complaint):
@@ -223,11 +244,14 @@ def test_the_tree_is_what_it_must_be(manifest, tree):
         ("labrpc/wire/codec.py", "# index = committed_index(self.match_index)"),
         ("tests/labs/test_2b_log.py", "x = sorted(match_index)[len(match_index) - majority(len(match_index))]"),
         ("kvraft/clerk.py", "    # one message may be lost on the way to a leader that is well"),
-        ("README.md", "Note: Seconds without a leader until a server stands for election, drawn anew each time (§5.2). "
-         "Several heartbeats fit in"),
+        (
+            "README.md",
+            "Note: Seconds without a leader until a server stands for election, drawn anew each time (§5.2). "
+            "Several heartbeats fit in",
+        ),
         ("Makefile", 'self.holder = f"{random.getrandbits(64):016x}"'),
     ],
-)  # fmt: skip
+)
 def test_a_line_of_the_solution_anywhere_is_found(secret, made, file, line):
     spoilt = made[file] + f"{line}\n".encode()
     [found, *_] = leaks(secret, {file: spoilt})
@@ -289,10 +313,15 @@ def test_a_stranger_and_what_is_lacking_are_found(manifest, tree):
 @pytest.mark.parametrize(
     "text",
     [
-        "see docs/about/architecture.md", "`tester.instructor.gallery` has", "from tests/correct/", "raft.rules says",
-        "in benchmarks/echo_server.py", "tester/instructor/release/release.toml", "in {root}",
+        "see docs/about/architecture.md",
+        "`tester.instructor.gallery` has",
+        "from tests/correct/",
+        "raft.rules says",
+        "in benchmarks/echo_server.py",
+        "tester/instructor/release/release.toml",
+        "in {root}",
     ],
-)  # fmt: skip
+)
 def test_what_students_do_not_have_is_not_named(manifest, text):
     spoilt = {"labrpc/wire/codec.py": f"x = 1\n# {text.format(root='/home/ann/lab')}\n".encode()}
     [found] = mentions(dataclasses.replace(manifest, root=Path("/home/ann/lab")), spoilt)
@@ -314,10 +343,15 @@ def test_only_the_whole_path_of_a_private_checkout_is_a_mention(manifest, root, 
 @pytest.mark.parametrize(
     "source",
     [
-        "import tester.gone", "import os, tester.gone as gone", "from tester.gone import x", "from tester import gone",
-        "from tester import (\n    gone,\n)", "from tester.gone \\\n    import x", "if True: import tester.gone",
+        "import tester.gone",
+        "import os, tester.gone as gone",
+        "from tester.gone import x",
+        "from tester import gone",
+        "from tester import (\n    gone,\n)",
+        "from tester.gone \\\n    import x",
+        "if True: import tester.gone",
     ],
-)  # fmt: skip
+)
 def test_an_import_of_what_is_lacking_is_found_however_it_is_written(source):
     tree = {"tester/__init__.py": b"", "tester/a.py": source.encode(), "tester/b.py": b'"import tester.gone"'}
     assert missing_modules(tree) == ["tester/a.py:1 imports tester.gone, which is not in the lab"]

@@ -215,19 +215,37 @@ def test_these_bodies_and_no_others_are_given(lab):
                     if isinstance(method, ast.FunctionDef) and not isinstance(method.body[-1], ast.Raise):
                         given.add(f"{node.name}.{method.name}: {len(method.body)}")
     assert given == {
-        "Raft.__init__: 5", "Raft.persist_bytes: 2", "Raft.kill: 2", "KVServer.__init__: 1", "Clerk.__init__: 1",
-        "Lock.__init__: 2", "RSM.__init__: 4", "StateMachine.do_op: 1", "StateMachine.snapshot: 2",
+        "Raft.__init__: 5",
+        "Raft.persist_bytes: 2",
+        "Raft.kill: 2",
+        "KVServer.__init__: 1",
+        "Clerk.__init__: 1",
+        "Lock.__init__: 2",
+        "RSM.__init__: 4",
+        "StateMachine.do_op: 1",
+        "StateMachine.snapshot: 2",
         "StateMachine.restore: 1",
-    }  # fmt: skip
+    }
 
 
 def test_the_command_has_the_students_commands_only(lab, helps):
     text = run(lab, "-m", "tester", "--help")
     listed = re.findall(r"^│ ([a-z][\w-]+) ", text, re.MULTILINE)
     assert set(listed) == {
-        "check", "check-history", "hunt", "shrink", "replay", "play", "failures", "timeline", "export", "logs",
-        "update", "restore", "dialogues",
-    }  # fmt: skip
+        "check",
+        "check-history",
+        "hunt",
+        "shrink",
+        "replay",
+        "play",
+        "failures",
+        "timeline",
+        "export",
+        "logs",
+        "update",
+        "restore",
+        "dialogues",
+    }
     assert set(helps) == set(listed)
 
 
@@ -343,9 +361,15 @@ def test_with_the_reference_back_in_its_place_tests_pass(own):
         shutil.rmtree(own / package)
         shutil.copytree(ROOT / package, own / package, ignore=shutil.ignore_patterns("__pycache__"))
     names = [
-        "test_initial_election", "test_basic_agree", "test_persist_basic", "test_snapshot_basic", "test_reliable_put",
-        "test_rsm_basic", "test_one_partition", "test_snapshot_rpc",
-    ]  # fmt: skip
+        "test_initial_election",
+        "test_basic_agree",
+        "test_persist_basic",
+        "test_snapshot_basic",
+        "test_reliable_put",
+        "test_rsm_basic",
+        "test_one_partition",
+        "test_snapshot_rpc",
+    ]
     found = results(own, "-k", " or ".join(names), "--seed", "1")
     assert set(names) <= found.keys()
     assert set(found.values()) == {("", "")}, found
@@ -372,8 +396,9 @@ def test_it_installs_into_a_fresh_environment(own, tmp_path):
 
     do(python, "-m", "pip", "install", "-q", "--no-deps", "--no-build-isolation", "-e", ".")
     assert do(python, "-c", "import raft, tester; print(raft.__file__, tester.__file__)").split() == [
-        str(own / "raft" / "__init__.py"), str(own / "tester" / "__init__.py"),
-    ]  # fmt: skip
+        str(own / "raft" / "__init__.py"),
+        str(own / "tester" / "__init__.py"),
+    ]
     assert "timeline" in do(tmp_path / "venv" / "bin" / "tester", "--help")
     assert not (tmp_path / "venv" / "bin" / "kvraft").exists()
     do(python, "-c", PYTEST, "-m", "2A", "-x", "-p", "no:cacheprovider", expected=1)

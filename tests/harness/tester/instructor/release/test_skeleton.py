@@ -142,9 +142,11 @@ def test_interface_and_what_is_given_stay_and_all_else_goes():
 
 def test_names_are_offered_to_other_modules_only_if_they_stay():
     assert exported_names(SOURCE, RULES, {}) == {"LIMIT", "Server"}
-    assert exported_names("from raft.server import LIMIT, Role\n", ModuleRules("raft/__init__.py"), {
-        "raft.server": frozenset({"LIMIT", "Server"})
-    }) == {"LIMIT"}  # fmt: skip
+    assert exported_names(
+        "from raft.server import LIMIT, Role\n",
+        ModuleRules("raft/__init__.py"),
+        {"raft.server": frozenset({"LIMIT", "Server"})},
+    ) == {"LIMIT"}
 
 
 @pytest.mark.parametrize(
@@ -163,11 +165,19 @@ def test_names_are_offered_to_other_modules_only_if_they_stay():
         ({"cut": {**RULES.cut, "Server.__init__": Cut(keep=("self.end = ends",))}}, "0 times, expected once"),
     ],
     ids=[
-        "a forgotten constant", "a forgotten method", "a forgotten constructor", "a name that is gone",
-        "a class that is gone", "twice", "a constant cut", "no such part", "a quote", "nothing left",
+        "a forgotten constant",
+        "a forgotten method",
+        "a forgotten constructor",
+        "a name that is gone",
+        "a class that is gone",
+        "twice",
+        "a constant cut",
+        "no such part",
+        "a quote",
+        "nothing left",
         "a statement that is gone",
     ],
-)  # fmt: skip
+)
 def test_rules_and_reference_that_do_not_fit_are_an_error(fields, complaint):
     with pytest.raises(UsageError, match=complaint):
         skeleton(SOURCE, changed(**fields), EXPORTED)

@@ -530,8 +530,17 @@ def test_the_class_page_names_what_stands_out(graded: Path) -> None:
     text = (graded / "index.html").read_text(encoding="utf-8").replace("<wbr>", "")
     sections = {part.partition('"')[0]: part for part in text.split('<h2 id="')[1:]}
     assert set(sections) == {
-        "unrun", "scores", "parts", "hardest", "verdicts", "unresolved", "refused", "flaky", "submissions", "tests",
-    }  # fmt: skip
+        "unrun",
+        "scores",
+        "parts",
+        "hardest",
+        "verdicts",
+        "unresolved",
+        "refused",
+        "flaky",
+        "submissions",
+        "tests",
+    }
     hardest = sections["hardest"]
     longest = "test_snapshot_unreliable_recover_concurrent_partition_linearizable"
     assert hardest.index(longest) < hardest.index("test_snapshot_rpc") < hardest.index("test_initial_election")

@@ -48,10 +48,15 @@ def test_a_deposed_leader_did_not_lead_any_more():
         [Sent(100 * MS, 100, 0, "2", 1, "9", "Raft.append_entries", encode(("mine", 1)))],
     ],
     ids=[
-        "no messages", "it led", "elected later", "the leader crashed", "another stands", "it stands itself",
+        "no messages",
+        "it led",
+        "elected later",
+        "the leader crashed",
+        "another stands",
+        "it stands itself",
         "messages of another shape",
     ],
-)  # fmt: skip
+)
 def test_in_doubt_nothing_is_said(events):
     assert instead_of("0", 150, *events) == ""
 

@@ -131,8 +131,13 @@ def test_topics_are_listed_with_their_counts(show):
     out, _ = show(EVENTS, list_topics=True)
     assert out.splitlines()[0].split() == ["2", "print", "printed", "and", "logged", "lines"]
     assert [line.split()[:2] for line in out.splitlines()[1:]] == [
-        ["1", "commit"], ["1", "died"], ["1", "election"], ["1", "put"], ["1", "stuck"], ["1", "vote"],
-    ]  # fmt: skip
+        ["1", "commit"],
+        ["1", "died"],
+        ["1", "election"],
+        ["1", "put"],
+        ["1", "stuck"],
+        ["1", "vote"],
+    ]
 
 
 @pytest.mark.parametrize(

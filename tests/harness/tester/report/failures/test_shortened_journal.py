@@ -56,9 +56,10 @@ def flood(start: int, count: int) -> list[object]:
     """`count` messages from 0 to 1, one each ms, each of which arrives half a millisecond later."""
     numbers = range(start, start + count)
     return [
-        event for number in numbers
+        event
+        for number in numbers
         for event in (sent(number, number, "0", "1", "Raft.ping", term=1), Delivered(number * MS + MS // 2, number))
-    ]  # fmt: skip
+    ]
 
 
 MIDDLE = [

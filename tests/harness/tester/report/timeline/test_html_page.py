@@ -63,8 +63,15 @@ def test_every_message_is_in_it_with_its_fields_and_its_fate():
     assert host_names(data, columns["from"]) == ["2", "2", "0", "2", "c0", "2", "0", "2"]
     assert host_names(data, columns["to"]) == ["0", "1", "2", "0", "2", "0", "2", "c0"]
     assert [data["message_kinds"][kind] for kind in columns["kind"]] == [
-        "vote", "vote", "vote", "heartbeat", "client", "append", "append", "client",
-    ]  # fmt: skip
+        "vote",
+        "vote",
+        "vote",
+        "heartbeat",
+        "client",
+        "append",
+        "append",
+        "client",
+    ]
     assert columns["request"] == [0, 0, 2, 0, 0, 0, 1, 3]
     assert columns["again"] == [[6, 11 * MS, 2]]
     assert texts_of(data, columns["label"]) == [

@@ -26,9 +26,16 @@ def drawn(report):
 
 @pytest.mark.parametrize(
     "mutant",
-    ["older-term-committed", "cut-by-every-append", "back-by-one", "heartbeats-do-not-count", "vote-not-saved",
-     "get-from-own-state", "never-maybe"],
-)  # fmt: skip
+    [
+        "older-term-committed",
+        "cut-by-every-append",
+        "back-by-one",
+        "heartbeats-do-not-count",
+        "vote-not-saved",
+        "get-from-own-state",
+        "never-maybe",
+    ],
+)
 def test_the_default_report_has_the_picture(mutant, tmp_path):
     with failed(mutant, tmp_path) as evidence:
         report = Report.of(evidence)

@@ -72,8 +72,13 @@ def replay(tmp_path, monkeypatch):
             return run_tester("replay", test, *arguments, typed=commands)
         done = subprocess.run(
             [sys.executable, "-m", "tester", "replay", test, *arguments],
-            env=outside_of_pytest(), input=commands, capture_output=True, text=True, timeout=600, check=False,
-        )  # fmt: skip
+            env=outside_of_pytest(),
+            input=commands,
+            capture_output=True,
+            text=True,
+            timeout=600,
+            check=False,
+        )
         return done.returncode, done.stdout + done.stderr
 
     return run
@@ -225,7 +230,7 @@ def test_threads_are_shown_with_the_locks_they_hold(lab):
         (["server=0,time=0.4"], "p self.mu.acquire(False) and self.mu.release()\np time.monotonic()\nc\n"),
     ],
     ids=["look", "step", "several", "line", "call"],
-)  # fmt: skip
+)
 def test_looking_does_not_change_the_run(replay, breaks, commands):
     line = str(line_of("granted = self._grant_vote_locked(args)"))
     _, plain = replay(SHORT, "--seed", "7")

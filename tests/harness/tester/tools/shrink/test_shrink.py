@@ -324,7 +324,7 @@ def test_decisions_are_told_in_sentences_with_their_times():
         Decision("host/1/1/turn/ticker#0.2", 1, 2, 4_000_000_000, "ticker\nRaft.append\nworker"),
         Decision("host/1/1/disk/latency", 1, 2_000_000, 5_000_000_000, ""),
         Decision("host/1/1/disk/sync", 1, 2_000_000, 6_000_000_000, ""),
-    ]  # fmt: skip
+    ]
     assert [(sentence.at / 1e9, sentence.text) for sentence in describe(decisions, [[], []])] == [
         (0.3, "server 2 crashes just before its send or save number 3, counted from now"),
         (0.485, "the test disconnects server 0"),
