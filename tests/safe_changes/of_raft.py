@@ -37,7 +37,7 @@ _GROUNDWORK = {
     "            return reply.xlen\n": "            return min(reply.xlen, self.last_index() + 1)\n",
     # A refused request is repeated after a short pause, so that a follower that keeps refusing costs little CPU time.
     "                threading.Thread(target=self.send_append, args=(peer, term), daemon=True).start()\n": """\
-                pause = 0.01 * (self.next_index[peer] == prev + 1)
+                pause = 0.01 if self.next_index[peer] == prev + 1 else 0.0
                 threading.Timer(pause, self.send_append, (peer, term)).start()
 """,
     # The ticker does not poll, for the same reason.
@@ -137,13 +137,13 @@ add("answers-with-term-0-at-first", LOSS, init="self.restored_at = time.monotoni
 add(
     "answers-with-term-0-after-a-restart",
     LOSS,
-    init="self.restored_at = time.monotonic() + 0.2 * bool(state)",
+    init="self.restored_at = time.monotonic() + (0.2 if state else 0.0)",
     **_UNTIL_READY,
 )
 add(
     "deaf-after-a-restart",
     LOSS,
-    init="self.ready_at = time.monotonic() + 0.05 * bool(state)",
+    init="self.ready_at = time.monotonic() + (0.05 if state else 0.0)",
     top="""
         if time.monotonic() < self.ready_at:
             return go_on(prev + 1)""",

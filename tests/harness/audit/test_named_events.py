@@ -48,7 +48,7 @@ def test_only_the_listed_places_make_verdicts_without_events():
     ],
 )
 def test_a_check_without_events_is_found(body, is_named):
-    assert list(named_events.unnamed_in(ast.parse(f"def test():\n    {body}"))) == ["test"] * (not is_named)
+    assert list(named_events.unnamed_in(ast.parse(f"def test():\n    {body}"))) == ([] if is_named else ["test"])
 
 
 def changed(tmp_path, file: str, before: str, after: str):

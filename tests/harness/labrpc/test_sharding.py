@@ -29,7 +29,7 @@ def test_joins_and_leaves_balance_with_the_fewest_moves(shards, joining, leaving
     for new in (old.joined(named(joining)), old.left(leaving)):
         each, more = divmod(SHARDS, len(new.groups))
         most_kept = max(
-            sum(min(shards.count(group), each + (group in larger)) for group in new.groups)
+            sum(min(shards.count(group), each + 1 if group in larger else each) for group in new.groups)
             for larger in combinations(new.groups, more)
         )
         assert {new.shards.count(group) for group in new.groups} <= {each, each + 1}

@@ -33,7 +33,11 @@ def set_up(folder: Path) -> Environment:
 def lab(tmp_path, monkeypatch) -> Path:
     """A lab that is set up, with a package that the student has added, and notes inside the environment."""
     run = module.run
-    monkeypatch.setattr(module, "run", lambda *command: run(*command, *["--without-pip"] * ("venv" in command)))
+
+    def run_without_pip(*command):
+        return run(*command, "--without-pip") if "venv" in command else run(*command)
+
+    monkeypatch.setattr(module, "run", run_without_pip)
     set_up(tmp_path / "lab")
     (tmp_path / "lab/.venv" / SITE / "added.py").touch()
     (tmp_path / "lab/.venv/notes.txt").write_text("mine")

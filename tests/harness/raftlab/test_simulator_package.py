@@ -250,7 +250,7 @@ def test_only_a_folder_of_bytecode_is_a_leftover(files, is_left, tmp_path):
     for file in (tmp_path / "raft" / name for name in files):
         file.parent.mkdir(parents=True, exist_ok=True)
         file.touch()
-    assert leftovers_in(tmp_path) == [tmp_path / "raft"] * is_left
+    assert leftovers_in(tmp_path) == ([tmp_path / "raft"] if is_left else [])
 
 
 def test_leftovers_of_every_solution_are_looked_for():

@@ -191,8 +191,9 @@ def with_setuptools(release):
 
 def written(release, folder: Path, is_old: bool, is_edited: bool) -> Path:
     write_tree((with_setuptools if is_old else small_lab)(release).with_marker(), folder)
-    with (folder / "pyproject.toml").open("a") as file:
-        file.write("\n[tool.mine]\nedited = true\n" * is_edited)
+    if is_edited:
+        with (folder / "pyproject.toml").open("a") as file:
+            file.write("\n[tool.mine]\nedited = true\n")
     return folder
 
 
@@ -227,7 +228,8 @@ def test_uv_runs_the_lab_after_an_update_and_in_a_partners_clone(release, tmp_pa
     run(BIN / "uv", "run", "python", "-c", IS_CORRECTED, folder=lab)
     clone = shutil.copytree(lab, tmp_path / "clone", ignore=shutil.ignore_patterns(".venv", "*.egg-info"))
     shutil.rmtree(lab)
-    run(BIN / "uv", "run", *["--locked"] * (not (is_old and is_edited)), "python", "-c", IS_CORRECTED, folder=clone)
+    options = [] if is_old and is_edited else ["--locked"]
+    run(BIN / "uv", "run", *options, "python", "-c", IS_CORRECTED, folder=clone)
 
 
 @KINDS
@@ -261,7 +263,8 @@ def test_the_commands_that_tester_new_advises_work_without_its_environment(tmp_p
     monkeypatch.chdir(tmp_path)
     (tmp_path / "bin").mkdir()
     (tmp_path / "bin" / "uv").symlink_to(BIN / "uv")
-    monkeypatch.setenv("PATH", os.pathsep.join([*[str(tmp_path / "bin")] * by_uv, os.defpath]))
+    folders = [str(tmp_path / "bin"), os.defpath] if by_uv else [os.defpath]
+    monkeypatch.setenv("PATH", os.pathsep.join(folders))
     monkeypatch.setenv("UV", "uv") if by_uv else monkeypatch.delenv("UV", raising=False)
     lines = CliRunner().invoke(app, ["new", "lab"]).output.splitlines()
     commands = [line.strip() for line in lines if line.startswith("  ")]

@@ -54,7 +54,8 @@ def lines_of_pytest(parser: pytest.Parser) -> Iterator[str]:
 
 
 def _lines_of_option(words: str, spellings: Iterable[str], *, takes_value: bool) -> list[str]:
-    return [f"option {words} {spelling}{' VALUE' * takes_value}" for spelling in spellings]
+    value = " VALUE" if takes_value else ""
+    return [f"option {words} {spelling}{value}" for spelling in spellings]
 
 
 def _parser_of_the_plugins() -> pytest.Parser:

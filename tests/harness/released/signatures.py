@@ -38,7 +38,7 @@ def parameters_of(function: object) -> list[Parameter]:
 def text_of(parameters: Iterable[Parameter]) -> str:
     parameters = list(parameters)
     kinds = [parameter.kind for parameter in parameters]
-    words = [_STARS.get(kind, "") + name + "=..." * has_default for name, kind, has_default in parameters]
+    words = [_STARS.get(kind, "") + name + ("=..." if has_default else "") for name, kind, has_default in parameters]
     if KEYWORD_ONLY in kinds and VAR_POSITIONAL not in kinds:
         words.insert(kinds.index(KEYWORD_ONLY), "*")
     if POSITIONAL_ONLY in kinds:

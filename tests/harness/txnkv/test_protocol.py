@@ -36,8 +36,9 @@ def requests(number: int, plan, progress: int, decision: bool | None) -> Iterato
     txn = Txn(number, KEYS[0])
     for key, wanted in list(zip(KEYS, plan, strict=True))[: None if progress == STALE else progress + 1]:
         yield PrepareArgs(key, txn, *wanted)
-    for commits in (False, True)[: 1 + (progress == len(KEYS))]:
-        yield DecideArgs(txn.first_key, txn, commits)
+    yield DecideArgs(txn.first_key, txn, False)
+    if progress == len(KEYS):
+        yield DecideArgs(txn.first_key, txn, True)
     if decision is not None or progress == STALE:
         yield from (FinishArgs(key, txn, bool(decision)) for key in KEYS)
 

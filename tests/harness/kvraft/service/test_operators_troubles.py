@@ -166,7 +166,8 @@ def test_sigkill_leaves_no_process_and_no_folder(tmp_path, command):
     with subprocess.Popen(arguments, env={**environment(), "TMPDIR": str(tmp_path)}) as process:
         eventually(lambda: any("leader in" in log.read_text() for log in tmp_path.glob("*/*.log")))
         parent = psutil.Process(process.pid)
-        eventually(lambda: len(parent.children()) >= 2 + (command == "bench"))
+        expected_children = 3 if command == "bench" else 2
+        eventually(lambda: len(parent.children()) >= expected_children)
         children = parent.children()
         process.kill()
     eventually(lambda: not any(map(_runs, children)))

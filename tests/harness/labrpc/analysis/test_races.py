@@ -243,7 +243,9 @@ def test_generated_programs_race_exactly_if_a_graph_of_their_events_says_so(acte
         for thread in range(3):
             source += f"def case_{case}_{thread}(box, items, a, b):\n"
             for its, lock, access in steps:
-                source += "  time.sleep(0.01)\n" + f"  {f'with {lock}: ' * (lock != '-')}{access}\n" * (its == thread)
+                source += "  time.sleep(0.01)\n"
+                if its == thread:
+                    source += f"  {access}\n" if lock == "-" else f"  with {lock}: {access}\n"
         source += "shared = Box(), [], threading.Lock(), threading.Lock()\n"
         source += "".join(f"start(case_{case}_{thread}, *shared)\n" for thread in range(3))
     run, _ = acted(source + "time.sleep(1)", schedule="none")

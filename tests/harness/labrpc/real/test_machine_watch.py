@@ -61,7 +61,7 @@ def losses_reported(stalled_call: int) -> list[int]:
     def call(seconds=0.0):
         nonlocal now, calls
         calls += 1
-        now += seconds + 2 * (calls == stalled_call)
+        now += seconds + 2 if calls == stalled_call else seconds
         return now
 
     def write(_, line):

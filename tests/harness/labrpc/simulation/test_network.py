@@ -121,7 +121,8 @@ class LinksAgainstModel(RuleBasedStateMachine):
     @rule(host=st.sampled_from(HOSTS[:4]))
     def add(self, host: str) -> None:
         self.net.add_server(int(host))
-        self.expected_told += host in self.deleted
+        if host in self.deleted:
+            self.expected_told += 1
         self.deleted -= {host}
 
     @rule(sender=hosts, receiver=hosts, size=st.integers(0, 500), is_reply=st.booleans())

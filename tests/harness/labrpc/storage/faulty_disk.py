@@ -237,9 +237,8 @@ class FaultyFile:
         with disk.operation(f"write {self._name}"):
             fits = data if disk.room is None else data[: disk.room]
             old = disk.contents[self._number]
-            disk.contents[self._number] = old._replace(
-                seen=_overwrite(old.seen, offset, fits), writes=old.writes + ((offset, fits),) * bool(fits)
-            )
+            writes = (*old.writes, (offset, fits)) if fits else old.writes
+            disk.contents[self._number] = old._replace(seen=_overwrite(old.seen, offset, fits), writes=writes)
             disk.written += len(fits)
             if disk.room is not None:
                 disk.room -= len(fits)

@@ -267,7 +267,8 @@ def test_a_spawned_thread_of_higher_priority_runs_at_the_next_step_point():
             host.now = max(host.now, wake)
         assert log == (["spawned", "child", "True"] if "True" in log else ["spawned", "False", "child"])
         assert len(host.stalls) == ("True" in log)
-        overtaken += "True" in log
+        if "True" in log:
+            overtaken += 1
     assert 5 < overtaken < 25
 
 

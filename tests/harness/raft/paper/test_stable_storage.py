@@ -20,8 +20,10 @@ def said_before_durable(server: LoneServer, since: int) -> list[str]:
     """The messages that the server sent while a save was pending, from entry `since` of its history on."""
     pending, early = 0, []
     for did in server.history[:since]:
-        pending += did.startswith("save ") or did == "save"
-        pending -= did == "saved"
+        if did.startswith("save ") or did == "save":
+            pending += 1
+        elif did == "saved":
+            pending -= 1
     said = 0
     for did in server.history[since:]:
         if did.startswith("save ") or did == "save":

@@ -116,7 +116,7 @@ def test_status_and_hash_are_the_same_everywhere(course, pytester, case):
     properties, (earned, _) = under_pytest(pytester)
     digest = properties.get("journal_hash", "")
     assert (properties.get("status", "skipped"), earned) == (status, "3" if status == "passed" else "0")
-    assert [each.failure.journal_hash for each in kept(here)] == [digest] * (status in ("failed", "harness"))
+    assert [each.failure.journal_hash for each in kept(here)] == ([digest] if status in ("failed", "harness") else [])
 
     code, printed = run_tester("replay", test.node_id, "--seed", "1", "-v")
     assert code == {"passed": 0, "failed": 1, "skipped": 2, "harness": 3}[status], printed

@@ -105,7 +105,7 @@ def test_who_quits_ends_the_session_and_has_no_failing_run(session, stopping, ty
     assert code == pytest.ExitCode.INTERRUPTED
     assert "Quitting debugger" in text
     assert "raft.py(" in text
-    assert len(re.findall(PROMPT, text)) == typed.count("\n") + (not typed)
+    assert len(re.findall(PROMPT, text)) == (typed.count("\n") if typed else 1)
     assert "no tests ran" in text
     assert session.kept == []
 

@@ -81,7 +81,8 @@ def edit(file: Path) -> None:
 def test_a_change_counts_if_a_test_may_read_the_file(name):
     watch, before = InputWatch(), digest()
     edit(Path(name))
-    assert (digest() != before, watch.changed_files()) == (name in INPUTS, [os.path.abspath(name)] * (name in INPUTS))
+    changed = [os.path.abspath(name)] if name in INPUTS else []
+    assert (digest() != before, watch.changed_files()) == (name in INPUTS, changed)
 
 
 def test_data_counts_by_its_name_but_not_by_the_place_of_the_course(tmp_path_factory):
@@ -179,7 +180,9 @@ def prepare(edited: str) -> None:
 def run(command: str) -> subprocess.CompletedProcess[str]:
     tests = "test_before", "test_during", "test_after"
     main = f"from tests.harness.tester.course.short_parts import main; exec(main({tests}))"
-    options = "--course course.toml --parts 2A --runs 1" + " --workers 1" * ("--scheduler" not in command)
+    options = "--course course.toml --parts 2A --runs 1"
+    if "--scheduler" not in command:
+        options += " --workers 1"
     variables = outside_of_pytest() | {"PYTHONPATH": str(ROOT)}
     words = [sys.executable, "-P", "-c", main, *command.split(), *options.split()]
     return subprocess.run(words, env=variables, capture_output=True, text=True, check=False)

@@ -29,7 +29,7 @@ def test_the_form_does_not_change_the_verdict(form):
     seen = set()
     for seed in range(12):
         keys = seed % 3 == 0
-        history = simulate("cas", seed=seed, operations=60, values=5, lost=0.05, keys=1 + keys)
+        history = simulate("cas", seed=seed, operations=60, values=5, lost=0.05, keys=2 if keys else 1)
         for number in range(3 * (seed % 2)):
             history = corrupt(history, random.Random(seed + number))
         right = check_operations(cas_register_model(0), [it for it in history if it.output is None or it.output.ok])

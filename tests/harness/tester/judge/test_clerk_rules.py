@@ -275,7 +275,7 @@ def play(steps: str) -> tuple[Wire, dict[str, int]]:
     for step in steps.split():
         begins[step] = len(wire.journal) + 1
         if step in ("acquire", "release"):
-            wire.journal.append(Controlled(0, "c0", 1 + (step == "release"), step, encode(("l",))))
+            wire.journal.append(Controlled(0, "c0", 2 if step == "release" else 1, step, encode(("l",))))
         elif step == "returns":
             wire.journal.append(Returned(0, "c0", 1, encode(None)))
         else:
@@ -435,7 +435,7 @@ def test_only_the_put_of_another_clerk_takes_a_lock(source, method, args, is_tak
     wire.attempt(args, PutReply(Err.OK), method=method, clerk=source)
     wire.rules.releasing["c0"] = "l"
     dies(wire, "c0")
-    assert [verdict.rule for verdict in verdicts] == [ONE_HOLDER.name] * is_taken
+    assert [verdict.rule for verdict in verdicts] == ([ONE_HOLDER.name] if is_taken else [])
 
 
 def test_a_clerk_that_releases_no_lock_is_not_blamed_for_a_put_without_a_key():

@@ -56,4 +56,4 @@ def test_a_disk_that_is_still_being_written_shows_no_cut():
     for is_pending in (True, False):
         wire.has_pending_save = is_pending
         wire.refuse(wire.entries(2, 1, 3, (5, 2)), 1, 3)
-        assert wire.broken == [KEEPS_ITS_LOG] * (not is_pending)
+        assert wire.broken == ([] if is_pending else [KEEPS_ITS_LOG])

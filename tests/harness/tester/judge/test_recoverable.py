@@ -183,13 +183,13 @@ def test_every_test_probes_the_save_after_an_illegal_change_of_a_variable(report
 @pytest.mark.parametrize("is_active", [True, False])
 def test_only_the_saves_of_a_server_that_has_voted_followed_or_led_are_probed(is_active):
     wire = Wire()
-    wire.reply(wire.entries(0, 1, 5, (0, 0), 5), term=5 * is_active, success=True)
+    wire.reply(wire.entries(0, 1, 5, (0, 0), 5), term=5 if is_active else 0, success=True)
     wire.term_on_disk = 4
     wire.restart(1)
     assert wire.broken == []
 
     wire.save()
-    assert wire.broken == [RECOVERABLE] * is_active
+    assert wire.broken == ([RECOVERABLE] if is_active else [])
 
 
 def test_a_loss_counts_only_if_both_hosts_show_it():
@@ -223,7 +223,7 @@ def test_a_copy_applies_the_promised_commands_or_a_snapshot_of_them(applied, lac
     for index, command in enumerate("abc", 1):
         wire.apply(2, index, command)
     wire.save(Recovery(lacks_entry, applied))
-    assert wire.broken == [RECOVERABLE] * is_lost
+    assert wire.broken == ([RECOVERABLE] if is_lost else [])
 
 
 def test_a_copy_may_be_the_first_to_apply_a_command():

@@ -119,7 +119,7 @@ def test_a_group_is_judged_by_its_own_raft_messages_only(prefix, service, has_le
     group = type(wire.group)(wire, wire, 3, "2")
     payload = encode(Record("Message", {"term": 5}))
     wire.observe(Sent(wire.now, 1, 0, f"{prefix}0", 1, f"{prefix}1", f"{service}.append_entries", payload))
-    assert (bool(group.trace.leaders), group.trace.newest_term) == (has_leader, 5 * has_leader)
+    assert (bool(group.trace.leaders), group.trace.newest_term) == (has_leader, 5 if has_leader else 0)
     assert not group.trace.has_own_messages
 
 
@@ -144,7 +144,7 @@ def test_an_offered_entry_of_an_older_term_may_only_understate_the_log(index, ha
     wire.holders, wire.has_disks = {1}, has_disks
     wire.takes(1, 0, 2, (0, 0), 1, 2)
     wire.ask_vote(1, 3, 5, last_log_index=index, last_log_term=1)
-    assert wire.broken == [TERMS_RISE] * do_terms_fall + [OFFERS_ITS_LOG]
+    assert wire.broken == ([TERMS_RISE, OFFERS_ITS_LOG] if do_terms_fall else [OFFERS_ITS_LOG])
 
 
 @pytest.mark.parametrize(("method", "broken"), [("append_entries", [UP_TO_DATE]), ("install_snapshot", [])])
@@ -256,7 +256,7 @@ VOTES = [
 def test_only_a_vote_that_can_decide_an_election_promises_its_term(answer, is_promise):
     wire = ListingWire(TermsSaved)
     answer(wire)
-    assert wire.group.trace.servers["1"].promised_term == 5 * is_promise
+    assert wire.group.trace.servers["1"].promised_term == (5 if is_promise else 0)
 
 
 @pytest.mark.parametrize(
@@ -278,7 +278,7 @@ def test_only_a_vote_that_can_decide_an_election_must_be_saved(answer, is_promis
     wire = ListingWire(VotesSaved)
     wire.rival = 3
     answer(wire)
-    assert wire.broken == [VOTE_SAVED] * is_promise
+    assert wire.broken == ([VOTE_SAVED] if is_promise else [])
 
 
 @pytest.mark.parametrize(

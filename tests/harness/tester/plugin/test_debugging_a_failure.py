@@ -102,7 +102,8 @@ def test_a_line_without_an_end_is_shown(session):
 @pytest.mark.parametrize("is_retrieved", [False, True])
 def test_the_exception_of_a_pools_task_is_a_clue_unless_it_was_retrieved(session, is_retrieved):
     submit = "ThreadPoolExecutor().submit(function, peer, self.current_term)"
-    submit += ".add_done_callback(lambda future: future.exception())" * is_retrieved
+    if is_retrieved:
+        submit += ".add_done_callback(lambda future: future.exception())"
     pool = "import time", "import time; from concurrent.futures import ThreadPoolExecutor", SPAWN, submit
     text = session(*pool, "reply.vote_granted", "reply.granted").stdout.str()
     assert bool(re.search(r"clue: .*AttributeError: .*'granted' at raft/raft.py:\d+", flattened(text))) != is_retrieved

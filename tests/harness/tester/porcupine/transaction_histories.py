@@ -165,7 +165,10 @@ def _add_fault(store: _Store, script: str, keys: Sequence[str], now: int) -> Non
     store.record(first := _commit(store.versions(*keys), keys), now + 0.01, store.apply(first), now + 0.02)
     start, named = store.versions(*keys), dict(zip("xyz", keys, strict=True))
     for place, word in enumerate(script.split(), 1):
-        expected = {key: start[key] + (f"{it}'" in word) for it, key in named.items() if it in word.lower()}
+        expected = {key: start[key] for it, key in named.items() if it in word.lower()}
+        for it, key in named.items():
+            if f"{it}'" in word:
+                expected[key] += 1
         asked = _commit(expected, [key for it, key in named.items() if it.upper() in word])
         told = {"+": KvOutput("COMMITTED"), "-": KvOutput("STALE"), "?": None}[word[-1]]
         store.record(asked, now + place / 10, told, now + place / 10 + 0.05)

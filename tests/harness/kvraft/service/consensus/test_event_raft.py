@@ -536,8 +536,10 @@ async def test_writes_go_on_if_the_target_is_not_fit(why):
     raft.transfer_leadership(2)
     disk.complete()
     await accept(raft, world, 1)
-    raft.catch_up.committed_at -= NEVER.election[0] * (why == "late")
-    raft.catch_up.deadline -= NEVER.election[1] * (why == "expired")
+    if why == "late":
+        raft.catch_up.committed_at -= NEVER.election[0]
+    elif why == "expired":
+        raft.catch_up.deadline -= NEVER.election[1]
 
     await accept(raft, world, 2, SICK if why == "sick" else 0)
 

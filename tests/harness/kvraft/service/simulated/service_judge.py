@@ -162,7 +162,8 @@ class Quorums(Check):
                     f"when it had committed index {self._committed[term]} in term {term}"
                 )
                 self.fail(ONE_CHANGE, text, server, term=term, index=index)
-            self.changes += new != voters
+            if new != voters:
+                self.changes += 1
             voters, changed_at = new, index
         self._voters[index, term] = voters, changed_at
         self._own[term] = range(self._own[term].start if term in self._own else index, index + 1)

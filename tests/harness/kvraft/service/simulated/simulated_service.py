@@ -104,7 +104,8 @@ class SimulatedService(Cluster):
         self.start(number)
 
     def _boot(self, name: str) -> None:
-        self.restarts += name in self.coordinator.hosts
+        if name in self.coordinator.hosts:
+            self.restarts += 1
         settings = {**self._settings, "id": int(name), "peers": self._peers[name]}
         self.coordinator.boot(name, self.program, self.names, {**self._config, "settings": settings})
 
@@ -170,7 +171,8 @@ class SimulatedService(Cluster):
     def change(self, remove: str | None, adds: bool) -> None:
         """Removes a node, adds one, or both. Asks until a leader has done or refused that, and starts the new node."""
         adds = adds and self._added < SPARE_HOSTS
-        self._added += adds
+        if adds:
+            self._added += 1
         address = f"added-{self._added}:7000" if adds else ""
         while True:
             err, addresses = self.call(self.leader, "change", remove and int(remove), address) or ("", [])

@@ -61,9 +61,8 @@ def test_a_crash_can_come_between_any_two_changes(shells):
     for effect in range(1, 8):
         with shells(files={"f": "old"}) as cluster:
             cluster.crash(0, before_effect=effect)
-            assert (
-                cluster.server(0).run(REPLACE.format(before="os.fsync(file)", after="")) == (None, "done")[effect > 6]
-            )
+            result = cluster.server(0).run(REPLACE.format(before="os.fsync(file)", after=""))
+            assert result == ("done" if effect > 6 else None)
             found.append((cluster.files(0)["/f"], cluster.files(0).get("/new")))
 
     assert found == [(b"old", None), (b"old", b""), *[(b"old", b"NEW")] * 3, *[(b"NEW", None)] * 2]

@@ -134,14 +134,17 @@ def generate(name, seed):
     is_watch = "watch(" in wait
     steps, is_closed = [], False
     for _ in range(draw.randint(1, 3)):
-        steps.append(draw.choice([*kind.steps, *[REPLACE] * (is_watch and not is_closed)]))
+        choices = [*kind.steps, REPLACE] if is_watch and not is_closed else [*kind.steps]
+        steps.append(draw.choice(choices))
         is_closed |= "a.close()" in steps[-1] or steps[-1] == REPLACE
     # An epoll does not hold a socket open. Its port may then be anybody's, so nothing is sent there.
     if not (is_closed and "to_a" in kind.last and ("epoll" in wait or "Default" in wait)):
         steps.append(kind.last)
     if kind.last == "answer":  # Linux asks again only after a second, so few programs get an answer
         steps[-1:] = [draw.choice(["admit", "refuse"])] if seed % 7 == 0 else []
-    return wait, steps + [RING] * is_watch
+    if is_watch:
+        steps.append(RING)
+    return wait, steps
 
 
 def side_of(step):
@@ -248,7 +251,9 @@ class OnLinux:
 
         If the call has ended on a host, a late packet gets time to arrive.
         """
-        until = time.monotonic() + self._patience * (self._expected[:1] not in ([], [WAITS]))
+        until = time.monotonic()
+        if self._expected[:1] not in ([], [WAITS]):
+            until += self._patience
         clock = time.pthread_getcpuclockid(self.ends["a"].thread.ident)
         spun = time.clock_gettime(clock) + 0.03
 

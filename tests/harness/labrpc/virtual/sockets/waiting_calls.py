@@ -39,7 +39,7 @@ def watch(how, end, events, bell):
     """Waits for `events` of `end`, or for a byte in the pipe `bell`. Returns what is ready, in the terms of `how`."""
     names = {end.fileno(): "a", bell.fileno(): "bell"}
     if how == "select":
-        reads, writes = ([end.fileno()] * bool(events & kind) for kind in (select.POLLIN, select.POLLOUT))
+        reads, writes = ([end.fileno()] if events & kind else [] for kind in (select.POLLIN, select.POLLOUT))
         ready = select.select([*reads, bell.fileno()], writes, [], LONG)
         return [sorted(names[fd] for fd in fds) for fds in ready]
     if how in ("poll", "epoll"):
@@ -49,7 +49,7 @@ def watch(how, end, events, bell):
         with poller if how == "epoll" else contextlib.nullcontext():
             ready = poller.poll()
         # Linux reports a reset before it frees the buffer, so whether there is room then is a matter of timing.
-        return sorted((names[fd], found | select.POLLOUT * bool(found & select.POLLERR)) for fd, found in ready)
+        return sorted((names[fd], found | select.POLLOUT if found & select.POLLERR else found) for fd, found in ready)
     with getattr(selectors, how)() as selector:
         selector.register(end, selectors.EVENT_READ if events == select.POLLIN else selectors.EVENT_WRITE)
         selector.register(bell, selectors.EVENT_READ)

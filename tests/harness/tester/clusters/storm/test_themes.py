@@ -67,7 +67,8 @@ def test_a_leader_returns_sooner_than_an_election_timeout(new_run):
                 body = message_body(event.payload)
                 assert body is not None
                 term, at = last.get(event.source, (body.fields["term"], 0))
-                returns += body.fields["term"] > term and event.at - at < 0.3e9
+                if body.fields["term"] > term and event.at - at < 0.3e9:
+                    returns += 1
                 last[event.source] = body.fields["term"], event.at
     assert returns >= 8, "of 12 attempts"
 

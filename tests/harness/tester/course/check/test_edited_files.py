@@ -41,7 +41,7 @@ def lab(tmp_path, monkeypatch) -> Path:
 @pytest.mark.parametrize("name", [*GRADED, *OTHERS, "tests/labs/test_2a_mine.py"])
 def test_an_edit_is_named_if_it_can_change_the_points(lab, name):
     Path(name).write_text("edited = 1\n")
-    assert [*edited_files(lab, ["2A"], RULES)] == [name] * (name in GRADED)
+    assert [*edited_files(lab, ["2A"], RULES)] == ([name] if name in GRADED else [])
 
 
 def test_a_deleted_test_is_named(lab):

@@ -80,7 +80,8 @@ def test_generated_edits_that_keep_the_digest_keep_the_run(tmp_path, number):
         append(folder / name, edit)
         digest, run = digest_and_run(folder)
         assert digest != before[0] or run == before[1], (name, edit)
-        kept += digest == before[0]
+        if digest == before[0]:
+            kept += 1
         (folder / name).write_text(original)
     assert bool(kept) == ("raft.extra" not in EDITS[number])
 

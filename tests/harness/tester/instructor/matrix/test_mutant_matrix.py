@@ -79,7 +79,8 @@ def only(tmp_path: Path, *names: str) -> str:
 
 
 def command_line(*arguments: str, reports: bool = False) -> CommandResult:
-    return CliRunner().invoke(app, ["mutants", *arguments, *["--no-reports"] * (not reports)])
+    options = [] if reports else ["--no-reports"]
+    return CliRunner().invoke(app, ["mutants", *arguments, *options])
 
 
 def kept() -> list[dict]:
@@ -421,6 +422,7 @@ def test_the_remaining_time_is_estimated_only_if_all_planned_runs_will_be_made(t
     monkeypatch.setattr(progress_line, "monotonic", itertools.count(0, 60).__next__)
     answer_with(monkeypatch, lambda _: Result())
 
-    result = command_line(only(tmp_path, "double-vote"), "--runs=5", *["--full"] * is_full)
+    options = ["--full"] if is_full else []
+    result = command_line(only(tmp_path, "double-vote"), "--runs=5", *options)
 
     assert ("now testing double-vote" in result.stderr, "min left" in result.stderr) == (True, is_full)

@@ -36,7 +36,7 @@ def noted():
 
 @pytest.mark.parametrize("kind", ["recorded", "not recorded", "of version 0.2.0"])
 def test_each_command_notices_an_edit(fail, pytester, kind):
-    file = fail(*["--no-recording"] * (kind == "not recorded"))
+    file = fail("--no-recording") if kind == "not recorded" else fail()
     if kind == "of version 0.2.0":
         kept = find_run(None, pytester.path).folder / "failure.json"
         kept.write_text(

@@ -188,7 +188,7 @@ def test_search_finds_texts_fields_and_operations(show):
     for text, hits in (("I LEAD", 2), ("leader_commit=0", 2), ("put x", 2), ("partition", 1), ("no such", 0)):
         page.locator("#search").fill(text)
         found = page.locator("#hits").inner_text()
-        assert found == (f"{hits} hit{'s' * (hits > 1)}" if hits else "no hit")
+        assert found == {0: "no hit", 1: "1 hit"}.get(hits, f"{hits} hits")
     page.locator("#search").fill("i lead")
     page.keyboard.press("Enter")
     settle(page)

@@ -70,7 +70,8 @@ def test_the_detector_gets_few_runs_but_the_one_with_a_rare_branch():
     targets, checked = [Target("test_storm")], []
 
     def make(trial, _):
-        checked.extend([trial.seed] * trial.detects_races)
+        if trial.detects_races:
+            checked.append(trial.seed)
         return TrialResult(cost=2000, cpu_s=1, branches=frozenset({0, int(trial.seed == 77)}))
 
     Hunt(targets, Seeds(targets, 1), 200).search(make)

@@ -25,7 +25,7 @@ def trials(costs, runs, skipped=""):
         made.append(trial)
         name = trial.target.name
         return TrialResult(
-            cost=costs[trial.target], cpu_s=1, is_stormy="storm" in name, skipped=name * (name == skipped)
+            cost=costs[trial.target], cpu_s=1, is_stormy="storm" in name, skipped=name if name == skipped else ""
         )
 
     Hunt(list(costs), Seeds(list(costs), 1), runs).search(make)

@@ -77,6 +77,10 @@ if __name__ == "__main__":
     for operation in operations():
         is_statement = operation.startswith("del ") or any(sign in operation for sign in (" = ", " += ", " |= "))
         code = compile(operation, "<operation>", "exec" if is_statement else "eval")
-        results = {f"{'no ' * empty}{name}": outcome(code, name, empty) for name in CONTENTS for empty in (False, True)}
+        results = {
+            f"{'no ' if empty else ''}{name}": outcome(code, name, empty)
+            for name in CONTENTS
+            for empty in (False, True)
+        }
         print(json.dumps([operation, results]), flush=True)
         time.sleep(0.001)  # a host must not compute for long without waiting
