@@ -70,23 +70,17 @@ def incompatibility(old: list[Parameter], new: list[Parameter]) -> str | None:
     A parameter that callers could name must keep its name even if `new` has `**options`. Otherwise a renamed parameter
     would pass, and its argument would end up among the options.
     """
-    old_places, new_places = (
-        [parameter for parameter in parameters if parameter.kind <= POSITIONAL_OR_KEYWORD] for parameters in (old, new)
-    )
-    by_keyword = {parameter.name: parameter for parameter in new if parameter.kind in _BY_KEYWORD}
-    new_kinds = {parameter.kind for parameter in new}
-    successors = set()
-    for place, (name, kind, has_default) in enumerate(old):
+    successors: set[Parameter] = set()
+    for place, parameter in enumerate(old):
+        name, kind, has_default = parameter
         if kind in _STARS:
-            if kind not in new_kinds:
-                return f"{_STARS[kind]}{name} is gone"
-            if kind == VAR_POSITIONAL and len(new_places) > len(old_places):
-                return f"{new_places[len(old_places)].name} takes the first of *{name}"
+            if reason := _incompatibility_of_star(parameter, old, new):
+                return reason
             continue
-        in_place = new_places[place] if place < len(new_places) else None
-        if kind == POSITIONAL_ONLY and in_place is None and VAR_POSITIONAL in new_kinds:
-            continue
-        successor = in_place if kind == POSITIONAL_ONLY else by_keyword.get(name)
+        in_place = _at_place(new, place)
+        if kind == POSITIONAL_ONLY and in_place is None and _has_kind(new, VAR_POSITIONAL):
+            continue  # `*args` takes the argument
+        successor = in_place if kind == POSITIONAL_ONLY else _by_keyword(new).get(name)
         if successor is None or successor in successors:
             return f"{name} is gone"
         if kind == POSITIONAL_OR_KEYWORD and successor != in_place:
@@ -94,7 +88,38 @@ def incompatibility(old: list[Parameter], new: list[Parameter]) -> str | None:
         if has_default and not successor.has_default:
             return f"{name} has lost its default"
         successors.add(successor)
+    return _incompatibility_of_additions(new, successors)
+
+
+def _incompatibility_of_star(star: Parameter, old: list[Parameter], new: list[Parameter]) -> str | None:
+    """Describes why the arguments that went to `*args` or `**options` of `old` no longer do."""
+    if not _has_kind(new, star.kind):
+        return f"{_STARS[star.kind]}{star.name} is gone"
+    added = _at_place(new, len(_positional(old)))
+    if star.kind == VAR_POSITIONAL and added is not None:
+        return f"{added.name} takes the first of *{star.name}"
+    return None
+
+
+def _incompatibility_of_additions(new: list[Parameter], successors: set[Parameter]) -> str | None:
     for parameter in new:
         if not (parameter.has_default or parameter.kind in _STARS or parameter in successors):
             return f"{parameter.name} is new and has no default"
     return None
+
+
+def _has_kind(parameters: list[Parameter], kind: int) -> bool:
+    return any(parameter.kind == kind for parameter in parameters)
+
+
+def _positional(parameters: list[Parameter]) -> list[Parameter]:
+    return [parameter for parameter in parameters if parameter.kind <= POSITIONAL_OR_KEYWORD]
+
+
+def _at_place(parameters: list[Parameter], place: int) -> Parameter | None:
+    positional = _positional(parameters)
+    return positional[place] if place < len(positional) else None
+
+
+def _by_keyword(parameters: list[Parameter]) -> dict[str, Parameter]:
+    return {parameter.name: parameter for parameter in parameters if parameter.kind in _BY_KEYWORD}

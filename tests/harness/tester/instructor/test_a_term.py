@@ -30,13 +30,17 @@ COLUMNS = (
     "Identifier,Full name,Status,Group,Grade,Maximum grade,Grade can be changed,Last modified (submission),"
     "Last modified (grade),Feedback comments"
 )
+FIRST_EXCEPTIONS = "name,part,extension,points,adjustment,reason\nDee Dunn,2A,3,,,\n"
+
+Work = dict[str, dict[str, bytes]]
+"""The files of each student or team, by their paths."""
 
 
 def raft_in(tree: Path) -> dict[str, bytes]:
     return {path.relative_to(tree).as_posix(): path.read_bytes() for path in (tree / "raft").glob("*.py")}
 
 
-def hand_in(part: str, work: dict[str, dict[str, bytes]], late: dict[str, str]) -> None:
+def hand_in(part: str, work: Work, late: dict[str, str]) -> None:
     """Writes Moodle's download and worksheet. Its numbers are other ones in each assignment."""
     first = 100 * (1 + list(TESTS).index(part))
     numbers = {name: first + place for place, name in enumerate([*GROUPS, "Team Red"])}
@@ -94,6 +98,14 @@ def course(tmp_path, monkeypatch):
 
 
 def test_a_term(tmp_path):
+    work = work_of_the_class(tmp_path)
+    check_first_assignment(work)
+    check_resubmissions(work)
+    check_second_assignment_and_regrade(work)
+    check_last_assignment_and_totals(work)
+
+
+def work_of_the_class(tmp_path: Path) -> Work:
     designs = {each.name: each for each in correct_designs.load_all(ROOT)}
     own = {"Ann Ames": "actor", "Team Red": "one-thread", "Dee Dunn": "thread-a-peer"}
     work = {name: raft_in(designs[design].plant(ROOT, tmp_path / design)) for name, design in own.items()}
@@ -101,10 +113,12 @@ def test_a_term(tmp_path):
         path: b"# by Eve\n" + text.replace(b"go_back", b"retreat") for path, text in work["Ann Ames"].items()
     }
     work["Fay Fox"] = raft_in(mutants.find(ROOT / mutants.FOLDER, "leader-silent-at-first").plant(ROOT, tmp_path / "f"))
+    return work
 
+
+def check_first_assignment(work: Work) -> None:
     # Dee has an extension, the team spends a slip day, Eve has copied, and Fay's leaders are silent.
-    exceptions = "name,part,extension,points,adjustment,reason\nDee Dunn,2A,3,,,\n"
-    Path("exceptions.csv").write_text(exceptions)
+    Path("exceptions.csv").write_text(FIRST_EXCEPTIONS)
     hand_in("2A", work, {"Dee Dunn": "2 days 20 hours", "Team Red": "5 hours"})
     assert "Fay Fox" in grade("2A", "--dry-run")
     assert not Path("grades").exists()
@@ -114,6 +128,8 @@ def test_a_term(tmp_path):
     with zipfile.ZipFile("2A-feedback.zip") as feedback:
         assert {name.partition("_")[0] for name in feedback.namelist()} == set(work)
 
+
+def check_resubmissions(work: Work) -> None:
     # Fay hands in again: first with a new comment, which meets the same seed, then a day late with a correction.
     failed = results("Fay")["tests"][0]["extra_data"]["failing_seeds"]
     hand_in("2A", {"Fay Fox": {path: text + b"# again\n" for path, text in work["Fay Fox"].items()}}, {})
@@ -124,11 +140,13 @@ def test_a_term(tmp_path):
     grade("2A")
     assert uploaded("2A") == ["50"] * 6
 
+
+def check_second_assignment_and_regrade(work: Work) -> None:
     # The team has one slip day left for three late days, and asks for a regrade.
     hand_in("2B", work, {"Team Red": "2 days 1 hour"})
     grade("2B")
     assert uploaded("2B") == ["50", "40", "40", "50", "50", "50"]
-    exceptions += "Team Red,2B,,,5,Moodle was down\nEve East,2A 2B,,0,,copied\n"
+    exceptions = FIRST_EXCEPTIONS + "Team Red,2B,,,5,Moodle was down\nEve East,2A 2B,,0,,copied\n"
     Path("exceptions.csv").write_text(exceptions)
     said = succeeds("gradebook", "2B.csv", "--grades", "grades", "--parts", "2B", "--out", "early.csv")
     assert "Eve East, 2A: now 0 points instead of 50" in said
@@ -136,6 +154,8 @@ def test_a_term(tmp_path):
     assert "5 of 5 runs are already done" in grade("2B")
     assert uploaded("2B") == ["50", "45", "45", "50", "0", "50"]
 
+
+def check_last_assignment_and_totals(work: Work) -> None:
     hand_in("2C", work, {"Dee Dunn": "1 day 1 hour", "Fay Fox": "1 day 1 hour"})
     grade("2C")
     assert uploaded("2C") == ["50", "50", "50", "50", "50", "45"]

@@ -43,32 +43,80 @@ def _commit(expected: Mapping[str, int], written: Sequence[str] = (), value: str
 
 def small_history(draw: Random, length: int) -> list[Operation]:
     """Has repeated requests, equal values and times, guessed versions and lost answers. Some answers are wrong."""
-    store, commits = _Store(), list[TxnInput]()
-    keys, values = "wxyz"[: draw.randint(1, 4)], draw.choice(["a", "a", "ab", "abcdef"])
-    lost, spread, wrong = draw.choice([0.2, 0.5, 0.9]), draw.choice([0, 1, 3, 6]), draw.choice([1, 2]) / length
+    generator = _SmallHistory(draw, length)
     for at in range(length):
+        generator.add_operation(at)
+    return draw.sample(generator.store.history, length)
+
+
+class _SmallHistory:
+    """Draws the shape of one history, and then its operations."""
+
+    def __init__(self, draw: Random, length: int) -> None:
+        self.store = _Store()
+        self._draw = draw
+        self._length = length
+        self._commits: list[TxnInput] = []
+        self._keys = "wxyz"[: draw.randint(1, 4)]
+        self._values = draw.choice(["a", "a", "ab", "abcdef"])
+        self._lost_share = draw.choice([0.2, 0.5, 0.9])
+        self._spread = draw.choice([0, 1, 3, 6])
+        self._wrong_share = draw.choice([1, 2]) / length
+
+    def add_operation(self, at: int) -> None:
+        draw = self._draw
         op = draw.choice(["get", "put", "commit", "commit", "commit"])
-        used = draw.sample(keys, draw.randint(1, min(3, len(keys))) if op == "commit" else 1)
-        expected = {key: it + draw.choice([0] * 9 + [-1, -1, 1]) for key, it in store.versions(*used).items()}
-        written = [key for key in used if op == "put" or (op == "commit" and draw.random() < 0.6)]
-        asked = _commit(expected, written, value := draw.choice(values))
+        expected = self._guess_versions(op)
+        written = self._written_among(list(expected), op)
+        value = draw.choice(self._values)
+        # The store runs a get or a put as a commit on one key. The request and answer are translated afterwards.
+        asked = _commit(expected, written, value)
         if op == "commit":
-            commits.append(asked := draw.choice(commits) if commits and draw.random() < 0.2 else asked)
-        is_lost = draw.random() < (lost if asked.writes else 0.1)
-        told = KvOutput("STALE") if is_lost and draw.random() < 0.5 else store.apply(asked)
-        if is_wrong := draw.random() < wrong:
+            asked = self._new_or_repeated(asked)
+        is_lost = draw.random() < (self._lost_share if asked.writes else 0.1)
+        told = KvOutput("STALE") if is_lost and draw.random() < 0.5 else self.store.apply(asked)
+        if is_wrong := draw.random() < self._wrong_share:
             told = KvOutput(draw.choice(["STALE", "STALE", "COMMITTED"]))
         if op == "get":
-            asked = TxnInput(op, used[0])
-            told = KvOutput("OK", value, draw.randint(0, 2)) if is_wrong else store.read(used[0])
+            [key] = expected
+            asked = TxnInput(op, key)
+            told = KvOutput("OK", value, draw.randint(0, 2)) if is_wrong else self.store.read(key)
         elif op == "put":
-            asked = TxnInput(op, used[0], value, expected[used[0]])
-            told = KvOutput("MAYBE" if draw.random() < lost else "VERSION" if told.err == "STALE" else "OK")
+            [key] = expected
+            asked = TxnInput(op, key, value, expected[key])
+            told = self._answer_to_put(told)
             is_lost &= draw.random() < 0.7
-        instant = at + (draw.randint(-6, 6) if draw.random() < wrong else 0)
-        call, end = instant - draw.randint(0, length if is_lost else spread), instant + draw.randint(0, spread)
-        store.record(asked, call, None if is_lost else told, end)
-    return draw.sample(store.history, length)
+        self._record(asked, told, at, is_lost=is_lost)
+
+    def _guess_versions(self, op: str) -> dict[str, int]:
+        """Chooses the keys of an operation, and for each a version that is usually the current one."""
+        count = self._draw.randint(1, min(3, len(self._keys))) if op == "commit" else 1
+        versions = self.store.versions(*self._draw.sample(self._keys, count))
+        return {key: version + self._draw.choice([0] * 9 + [-1, -1, 1]) for key, version in versions.items()}
+
+    def _written_among(self, keys: list[str], op: str) -> list[str]:
+        if op == "commit":
+            return [key for key in keys if self._draw.random() < 0.6]
+        return keys if op == "put" else []
+
+    def _new_or_repeated(self, commit: TxnInput) -> TxnInput:
+        if self._commits and self._draw.random() < 0.2:
+            commit = self._draw.choice(self._commits)
+        self._commits.append(commit)
+        return commit
+
+    def _answer_to_put(self, answer_to_commit: KvOutput) -> KvOutput:
+        if self._draw.random() < self._lost_share:
+            return KvOutput("MAYBE")
+        return KvOutput("VERSION" if answer_to_commit.err == "STALE" else "OK")
+
+    def _record(self, asked: TxnInput, told: KvOutput, at: int, *, is_lost: bool) -> None:
+        instant = at
+        if self._draw.random() < self._wrong_share:
+            instant += self._draw.randint(-6, 6)
+        call = instant - self._draw.randint(0, self._length if is_lost else self._spread)
+        end = instant + self._draw.randint(0, self._spread)
+        self.store.record(asked, call, None if is_lost else told, end)
 
 
 def formula_history(clauses: Sequence[Sequence[int]]) -> list[Operation]:

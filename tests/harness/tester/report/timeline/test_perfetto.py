@@ -49,13 +49,28 @@ def traced(request) -> Journal:
 
 def test_the_trace_keeps_the_rules_of_the_format(traced):
     events = trace_events(read(traced), verdict=ASSERTION.broken("it broke"))
-    named = set()
-    open_slices: dict[tuple[int, int], list[tuple[int, int]]] = {}  # from outer to inner
     for event in events:
-        assert set(event) == {"name", "ph", "ts", "pid", "tid"} | PHASES[event["ph"]], event
-        assert isinstance(event["name"], str)
-        assert isinstance(event["pid"], int)
-        assert isinstance(event["tid"], int)
+        check_fields(event)
+    check_tracks_are_named_first(events)
+    check_slices_nest(events)
+    check_arrows_are_paired(events)
+    times = [event["ts"] for event in events if event["ph"] != "M"]
+    assert times == sorted(times)
+    assert all(time >= 0 for time in times)
+
+
+def check_fields(event: dict[str, Any]) -> None:
+    assert set(event) == {"name", "ph", "ts", "pid", "tid"} | PHASES[event["ph"]], event
+    assert isinstance(event["name"], str)
+    assert isinstance(event["pid"], int)
+    assert isinstance(event["tid"], int)
+    if event["ph"] == "C":
+        assert all(type(value) is int for value in event["args"].values())
+
+
+def check_tracks_are_named_first(events: list[dict[str, Any]]) -> None:
+    named = set()
+    for event in events:
         track = event["pid"], event["tid"]
         if event["ph"] == "M":
             named.add((event["name"], *(track if event["name"].startswith("thread") else track[:1])))
@@ -63,6 +78,13 @@ def test_the_trace_keeps_the_rules_of_the_format(traced):
         assert {("process_name", event["pid"]), ("process_sort_index", event["pid"])} <= named
         if event["ph"] != "C":
             assert {("thread_name", *track), ("thread_sort_index", *track)} <= named
+
+
+def check_slices_nest(events: list[dict[str, Any]]) -> None:
+    """Also checks that each end of an arrow is at the start of the innermost slice."""
+    open_slices: dict[tuple[int, int], list[tuple[int, int]]] = {}  # from outer to inner
+    for event in events:
+        track = event["pid"], event["tid"]
         start = ns(event["ts"])
         if event["ph"] == "X":
             assert event["dur"] >= 0
@@ -74,11 +96,9 @@ def test_the_trace_keeps_the_rules_of_the_format(traced):
             stack.append((start, end))
         elif event["ph"] in "sf":
             assert open_slices[track][-1][0] == start, "an arrow's end is at no slice's start"
-        elif event["ph"] == "C":
-            assert all(type(value) is int for value in event["args"].values())
-    times = [event["ts"] for event in events if event["ph"] != "M"]
-    assert times == sorted(times)
-    assert all(time >= 0 for time in times)
+
+
+def check_arrows_are_paired(events: list[dict[str, Any]]) -> None:
     begun = {event["id"]: event for event in events if event["ph"] == "s"}
     ended = {event["id"]: event for event in events if event["ph"] == "f"}
     assert begun.keys() == ended.keys()

@@ -38,22 +38,37 @@ class Readers(Listener):
     def check(self) -> None:
         node, held = self._node, self._budget.held()
         self._states[node.store.index] = state = node.store.frozen()
-        views = [view for view in node.store._entries.views if view._account is not None]
-        kept = _values_in([*self._watches, *views], {})
-        for value, _ in state.values():
-            kept.pop(id(value), None)
         puts = [*node._batch, *(each for entry in node._waiting.values() for each in entry.operations)]
-        found = {"backlog": sum(kept.values()), "replies": 0, "requests": sum(len(each.value or "") for each in puts)}
+        found = {
+            "backlog": self._backlog_bytes(state),
+            "replies": 0,
+            "requests": sum(len(each.value or "") for each in puts),
+        }
         for account, message in self._writing.items():
-            is_short_answer = isinstance(message, pb.ResultBatch) and not account.held[self._budget.replies]
-            found["requests" if is_short_answer else "replies"] += sum(len(each[1]) for each in _contents(message))
+            found[self._pool_of(message, account)] += sum(len(each[1]) for each in _contents(message))
         for pool, size in found.items():
             assert size <= held[pool], f"{size} bytes wait as {pool}, but the budget counts {held}"
-        appends = [[each.size for each in flights.values() if each.size] for flights in node.raft.flights]
-        single = sum(sizes[0] for sizes in appends if len(sizes) == 1)  # a peer may always have one
+        single = self._single_append_bytes()  # a peer may always have one
         assert sum(held.values()) - single <= self._budget.limit, f"{held} exceeds the budget of {self._budget.limit}"
         if not (self._budget.accounts or puts):
             assert sum(held.values()) == held["peers"], f"nobody waits, but the budget counts {held}"
+
+    def _backlog_bytes(self, state: dict[str, tuple[str, int]]) -> int:
+        """Adds up the values that watches and views hold, and that the store's `state` does not."""
+        views = [view for view in self._node.store._entries.views if view._account is not None]
+        kept = _values_in([*self._watches, *views], {})
+        for value, _ in state.values():
+            kept.pop(id(value), None)
+        return sum(kept.values())
+
+    def _pool_of(self, message: Any, account: Account) -> str:
+        is_short_answer = isinstance(message, pb.ResultBatch) and not account.held[self._budget.replies]
+        return "requests" if is_short_answer else "replies"
+
+    def _single_append_bytes(self) -> int:
+        """Adds up the appends that are the only one in flight to their peer."""
+        appends = [[each.size for each in flights.values() if each.size] for flights in self._node.raft.flights]
+        return sum(sizes[0] for sizes in appends if len(sizes) == 1)
 
     async def read(self, kind: str, pause: float, seconds: float) -> Found:
         """Reads with a `pause` at each message, for at most `seconds`. Returns what must be linearizable."""
