@@ -13,9 +13,10 @@ ids are told apart automatically. It is an error if a file name or a row fits tw
 from __future__ import annotations
 
 import difflib
+import functools
 import re
 from collections import Counter, defaultdict
-from collections.abc import Collection, Iterable, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from dataclasses import replace
 
 from labrpc.errors import UsageError
@@ -38,26 +39,31 @@ class Matcher:
     """
 
     def __init__(self, facts: Facts, parts: Sequence[str], names: Mapping[str, str] | None = None) -> None:
-        self.facts, self.parts, self.names = facts, parts, names or {}
+        self.facts = facts
+        self.parts = parts
+        self.names = names or {}
         self.notes: list[str] = []
         self.refresh()
 
     def refresh(self) -> None:
         """Rebuilds the indexes. Call it after other code has changed the roster."""
-        self._by_spelling: dict[Spelling, set[Student]] = defaultdict(set)
-        self._by_mark: dict[Id, set[Student]] = defaultdict(set)
         roster = self.facts.roster
         self._members = {key for part in self.parts for key in roster.teams_in(part)}
         self._titles = roster.titles()
-        people = [student for student in roster.students.values() if not student.is_team]
         handles = roster.handles()
-        self._by_title = {names[student.key]: student for names in (self._titles, handles) for student in people}
+        people = [student for student in roster.students.values() if not student.is_team]
+        self._by_title = {self._titles[student.key]: student for student in people}
+        self._by_title |= {handles[student.key]: student for student in people}
+        self._by_spelling: dict[Spelling, set[Student]] = defaultdict(set)
+        self._by_mark: dict[Id, set[Student]] = defaultdict(set)
         for student in people:
-            names = {self._titles[student.key], handles[student.key], *student.names}
-            for spelling in spellings(names, (value for _, value in student.ids), student.files):
-                self._by_spelling[spelling].add(student)
-            for mark in self._marks_of(student):
-                self._by_mark[_comparable(mark)].add(student)
+            self._index(student, {self._titles[student.key], handles[student.key], *student.names})
+
+    def _index(self, student: Student, names: Iterable[str]) -> None:
+        for spelling in spellings(names, student.id_values, student.files):
+            self._by_spelling[spelling].add(student)
+        for mark in self._marks_of(student):
+            self._by_mark[_comparable(mark)].add(student)
 
     def knows(self, identity: Identity) -> bool:
         return not self._by_spelling.keys().isdisjoint(identity.sought)
@@ -72,17 +78,21 @@ class Matcher:
         self.refresh()
         found = self.find(identities, among=among)
         self._check_namesakes(identities, found)
-        new: dict[object, Student] = {}
+        enrolled: dict[frozenset[Id] | str, Student] = {}
         for at, identity in enumerate(identities):
+            if found[at] is None and enrols and identity.name:
+                # A new student who occurs twice gets one entry, but namesakes with different ids get one each.
+                person = identity.marks or identity.name
+                if person not in enrolled:
+                    enrolled[person] = self.facts.roster.enrol(identity.name)
+                found[at] = enrolled[person]
             student = found[at]
-            if student is None and enrols and identity.name:
-                same = identity.marks or identity.name
-                student = found[at] = new[same] = new.get(same) or self.facts.roster.enrol(identity.name)
-            if student is not None:
-                self._learn(student, identity)
-                if enrols and not identity.is_file:
-                    student.is_listed = True
-                    student.listed_name = _listed_name(student, identity)
+            if student is None:
+                continue
+            self._learn(student, identity)
+            if enrols and not identity.is_file:
+                student.is_listed = True
+                student.listed_name = _listed_name(student, identity)
         self.refresh()
         return found
 
@@ -100,19 +110,14 @@ class Matcher:
         """
         found = [self._by_names_list(identity, identity.aliases) for identity in identities]
         taken = {student: identity for student, identity in zip(found, identities, strict=True) if student}
-        for step in (None, *STEPS):
-            now: dict[Student, Identity] = {}
-            for at, identity in enumerate(identities):
-                if found[at] is not None:
-                    continue
-                found[at] = student = (
-                    self._by_id(identity) if step is None else self._by_name(identity, step, taken, among)
-                )
-                if student is not None and _differ(other := now.setdefault(student, identity), identity):
-                    raise self._unclear(
-                        identity, f"and {_described(other)} both match the known student {self._title(student)}"
-                    )
-            taken = now | taken
+        # Each kind of evidence is tried on all identities before the next, weaker kind. `taken` keeps the identity that
+        # matched a student first, so that a namesake cannot claim the same student with weaker evidence.
+        taken = self._match_remaining(identities, found, self._by_id) | taken
+        for step in STEPS:
+            by_name = functools.partial(self._by_name, step=step, taken=taken, among=among)
+            taken = self._match_remaining(identities, found, by_name) | taken
+
+        # A row with both a name and an id can reveal that two roster entries are one student.
         for student, identity in list(taken.items()):
             self._join_work(student, identity, taken)
         joined = self._join_names(taken)
@@ -126,15 +131,16 @@ class Matcher:
         if name in self._by_title and self._by_title[name].key in self.facts.roster.students:
             return self._by_title[name]
         identity = Identity(name, "--names", (name,))
-        fitting = ({student for student in self._fitting(identity, step) if not student.is_named} for step in STEPS)
-        found: set[Student] = next(filter(None, fitting), set())
+        found = self._closest(identity, lambda student: not student.is_named)
         return self._one(found.intersection(holders) or found, identity)
 
     def rename(self, student: Student, name: str) -> Student:
         """Gives `student` the `name` that the `--names` file assigns. Later downloads do not change that name."""
         if self._by_title.get(student.name) is student:
             del self._by_title[student.name]
-        student.name, student.is_named, self._by_title[name] = readable(name), True, student
+        student.name = readable(name)
+        student.is_named = True
+        self._by_title[name] = student
         student.learn(Identity(name, names=(student.name,)), ())
         return student
 
@@ -146,39 +152,64 @@ class Matcher:
                 free = (mark for mark in own if not self._by_mark.get(_comparable(mark)))
                 student.learn(Identity(name, ids=tuple(free)), ())
 
-    # -------------------------------------------------------------- the steps
+    def _match_remaining(
+        self, identities: Sequence[Identity], found: list[Student | None], match: Callable[[Identity], Student | None]
+    ) -> dict[Student, Identity]:
+        """Tries `match` on each identity that has no student in `found` yet, and writes the results into `found`.
+
+        Returns the students whom `match` has found, each with the first identity that matched.
+        """
+        matched: dict[Student, Identity] = {}
+        for at, identity in enumerate(identities):
+            if found[at] is not None:
+                continue
+            student = match(identity)
+            if student is None:
+                continue
+            found[at] = student
+            first = matched.setdefault(student, identity)
+            if _differ(first, identity):
+                raise self._both_match(identity, first, student)
+        return matched
+
+    # -------------------------------------------------------------- matching by the --names file
 
     def _by_names_list(self, identity: Identity, aliases: Iterable[str]) -> Student | None:
+        """Returns the student to whom the `--names` file assigns one of the `aliases` of `identity`, or None."""
         name = next((self.names[alias] for alias in aliases if alias in self.names), "")
         if not name:
             return None
         holders = [holder for holder in self._holders(identity) if not holder.is_named]
-        student = self.called(name, holders) or (holders[0] if holders else self.facts.roster.enrol(name))
+        student = self._entry_for(name, holders)
         for holder in holders:
+            # An entry with the same id is the same person, unless the file uses that entry's name for a student.
             if holder is not student and holder.name not in self.names.values():
                 self.facts.merge(holder, student)
         return self.rename(student, name)
 
+    def _entry_for(self, name: str, holders: Sequence[Student]) -> Student:
+        """Returns the roster entry that is called `name`, or else the first of `holders`, or else a new entry."""
+        if student := self.called(name, holders):
+            return student
+        return holders[0] if holders else self.facts.roster.enrol(name)
+
+    # -------------------------------------------------------------- matching by id
+
     def _by_id(self, identity: Identity) -> Student | None:
+        """Returns the student who has one of the ids of `identity`, or None.
+
+        If several roster entries have these ids and are evidently one student, they are merged.
+        """
         holders = self._holders(identity)
-        if not any(holder.is_named for holder in holders) and (
-            named := self._by_names_list(identity, map(alike, identity.names))
-        ):
-            return named
-        if len(holders) == 2 and holders[0].is_anonymous != holders[1].is_anonymous:  # Moodle has revealed the name
-            known, hidden = sorted(holders, key=lambda holder: holder.is_anonymous)
-            own, hidden_parts = (self.facts.work.get(holder.key, {}).keys() for holder in (known, hidden))
-            if own and own.isdisjoint(hidden_parts):
-                self.facts.merge(hidden, known)
-                holders = [known]
-        if len(holders) > 1 and sum(holder.key in self.facts.work for holder in holders) <= 1:
-            first, *others = sorted(holders, key=lambda holder: holder.key not in self.facts.work)
-            if not any(_conflict(self._marks_of(first), self._marks_of(other)) for other in others):
-                for other in others:  # two lists have known one student by different ids
-                    self.facts.merge(other, first)
-                holders = [first]
-        if len(holders) > 1 and set.intersection(*({*holder.ids} for holder in holders)):  # in a grading of format 2
-            holders = [who for who in holders if self.facts.work.get(who.key, {}).keys() & {*self.parts}] or holders
+        # A row of `--names` may give only a name, which namesakes share. So that row does not apply to a person whose
+        # id belongs to a student whom `--names` has named already.
+        if not any(holder.is_named for holder in holders):
+            named = self._by_names_list(identity, map(alike, identity.names))
+            if named is not None:
+                return named
+        holders = self._merge_revealed(holders)
+        holders = self._merge_known_by_two_ids(holders)
+        holders = self._narrow_shared_id(holders)
         student = self._one(holders, identity)
         if student is not None and _conflict(identity.ids, student.ids) == CANVAS:
             raise self._unclear(
@@ -186,16 +217,69 @@ class Matcher:
             )
         return student
 
+    def _merge_revealed(self, holders: list[Student]) -> list[Student]:
+        """Merges an anonymous participant into the student whose name Moodle has since revealed.
+
+        Returns the `holders` that remain.
+        """
+        if len(holders) != 2 or holders[0].is_anonymous == holders[1].is_anonymous:
+            return holders
+        known, hidden = sorted(holders, key=lambda holder: holder.is_anonymous)
+        known_parts = self._parts_with_work(known)
+        if not known_parts:
+            return holders  # `_merge_known_by_two_ids` handles this case, and keeps the entry that has work
+        if known_parts & self._parts_with_work(hidden):
+            return holders  # one student cannot have two submissions for a part
+        self.facts.merge(hidden, known)
+        return [known]
+
+    def _merge_known_by_two_ids(self, holders: list[Student]) -> list[Student]:
+        """Merges the entries that arose because two lists knew one student by different ids.
+
+        The entry that has work stays. Returns the `holders` that remain.
+        """
+        if len(holders) <= 1:
+            return holders
+        if sum(holder.key in self.facts.work for holder in holders) > 1:
+            return holders  # they may be different students, whose work must not be mixed
+        kept, *others = sorted(holders, key=lambda holder: holder.key not in self.facts.work)
+        if any(_conflict(self._marks_of(kept), self._marks_of(other)) for other in others):
+            return holders
+        for other in others:
+            self.facts.merge(other, kept)
+        return [kept]
+
+    def _narrow_shared_id(self, holders: list[Student]) -> list[Student]:
+        """Prefers the `holders` with work in the current parts, if all holders have the very same id.
+
+        Several entries can have the same id in a grading of the older format 2.
+        """
+        if len(holders) <= 1:
+            return holders
+        shared_ids = set.intersection(*({*holder.ids} for holder in holders))
+        if not shared_ids:
+            return holders
+        return [holder for holder in holders if self._parts_with_work(holder) & {*self.parts}] or holders
+
+    def _parts_with_work(self, student: Student) -> set[str]:
+        return {*self.facts.work.get(student.key, {})}
+
     def _holders(self, identity: Identity) -> list[Student]:
         """Returns the students who share an id, or Moodle's participant number, with `identity`."""
-        found = {
-            student
-            for mark in identity.marks
-            for student in self._by_mark.get(_comparable(mark), ())
-            if student.key in self.facts.roster.students
-            and (mark in identity.ids or self._is_participant(identity, student))
-        }
+        found = set()
+        for mark in identity.marks:
+            for student in filter(self._is_in_roster, self._by_mark.get(_comparable(mark), ())):
+                if mark in identity.ids or self._is_participant(identity, student):
+                    found.add(student)
         return sorted(found, key=lambda student: student.key)
+
+    def _is_in_roster(self, student: Student) -> bool:
+        """Whether `student` still exists. Until `refresh` is called, the indexes also contain merged entries."""
+        return student.key in self.facts.roster.students
+
+    def _marks_of(self, student: Student) -> list[Id]:
+        numbers = (number for part in self.parts for number in student.participants.get(part, ()))
+        return [*student.ids, *(("participant", number) for number in numbers)]
 
     def _is_participant(self, identity: Identity, student: Student) -> bool:
         """Whether `student` really is the person in `identity`, given that their Moodle numbers are equal.
@@ -203,36 +287,54 @@ class Matcher:
         The names decide, because Moodle numbers teams and participants separately: `Team Blue_13` is not the work of
         Participant 13.
         """
-        files, names = (identity.files, student.names) if identity.is_file else (student.files, identity.names)
-        in_files = [owner.student for owner in map(owner_of, files) if owner.number == identity.participant]
-        words = _words(" ".join(in_files or student.names))
+        names = student.names if identity.is_file else identity.names
+        words = _words_beside_number(identity, student)
         is_hidden = identity.participant in words or (student.is_anonymous and not identity.is_file)
         if not names or not words or is_hidden:  # Moodle may hide the names
             return True
+        words_of_names = map(_words, names)
         if identity.is_in_a_team or student.key in self._members:  # older Moodles have `Team Blue-Cid Cole_12`
-            return any(_words(name) <= words for name in names)
-        return any(_words(name) & words for name in names)
+            return any(own <= words for own in words_of_names)
+        return any(own & words for own in words_of_names)
+
+    # -------------------------------------------------------------- matching by name
 
     def _fitting(self, identity: Identity, step: int) -> Counter[Student]:
-        found = (student for key in identity.sought if key[0] == step for student in self._by_spelling.get(key, ()))
-        return Counter(student for student in found if student.key in self.facts.roster.students)
+        """Counts, for each student, the spellings of `identity` in this `step` that fit the student."""
+        counts: Counter[Student] = Counter()
+        for spelling in identity.sought:
+            if spelling[0] == step:
+                counts.update(filter(self._is_in_roster, self._by_spelling.get(spelling, ())))
+        return counts
+
+    def _closest(self, identity: Identity, is_eligible: Callable[[Student], bool]) -> set[Student]:
+        """Returns the eligible students who fit `identity` in the strictest step in which any of them does."""
+        for step in STEPS:
+            if found := {*filter(is_eligible, self._fitting(identity, step))}:
+                return found
+        return set()
 
     def _by_name(
         self, identity: Identity, step: int, taken: Mapping[Student, Identity], among: Collection[str]
     ) -> Student | None:
-        counts = {
-            student: count
-            for student, count in self._fitting(identity, step).items()
-            if not (student in taken and _differ(taken[student], identity))
-            and _conflict(identity.ids, student.ids) != CANVAS
-        }
-        fitting = [student for student in counts if not _conflict(identity.marks, self._marks_of(student))]
-        if not fitting and (other := next(iter(counts), None)):
-            raise self._unclear(identity, f"may be {self._title(other)} or another student with that name")
-        fitting = [student for student in fitting if counts[student] == max(map(counts.__getitem__, fitting))]
-        if not identity.is_file and not identity.marks:
-            fitting = [student for student in fitting if not _is_renamed(student, identity.name)] or fitting
-        return self._one([student for student in fitting if student.key in among] or fitting, identity)
+        """Returns the student whom the most spellings of `identity` fit in this `step`, or None.
+
+        Args:
+            taken: maps each student whom stronger evidence has matched in this list to the matching row.
+            among: the roster keys of the students to prefer if several fit equally well.
+        """
+        counts = self._fitting(identity, step)
+        possible = [student for student in counts if not _is_somebody_else(student, identity, taken)]
+        if not possible:
+            return None
+        fitting = [student for student in possible if not _conflict(identity.marks, self._marks_of(student))]
+        if not fitting:  # the ids differ, so this is either a namesake or the same student with a new id
+            raise self._unclear(identity, f"may be {self._title(possible[0])} or another student with that name")
+        most = max(counts[student] for student in fitting)
+        best = [student for student in fitting if counts[student] == most]
+        return self._one(_preferred(best, identity, among), identity)
+
+    # -------------------------------------------------------------- merging the entries that a row links
 
     def _join_work(self, student: Student, identity: Identity, taken: dict[Student, Identity]) -> None:
         """Gives `student` any work that was handed in under one of the student's ids, such as a login.
@@ -244,13 +346,19 @@ class Matcher:
             identity: the list's row for `student`.
             taken: maps each student who has been matched in this list to the matching row.
         """
-        if student.key in self.facts.work or student.is_named or identity.is_file or not identity.ids:
+        is_row_with_ids = not identity.is_file and bool(identity.ids)
+        if student.key in self.facts.work or student.is_named or not is_row_with_ids:
             return
         by_ids = replace(identity, names=(), files=(), hints=())
-        others = {found for step in STEPS for found in self._fitting(by_ids, step)} - taken.keys()
-        if len(others) == 1 and not (other := others.pop()).is_listed and not other.ids:
-            student.name, student.is_named = other.name, other.is_named
-            self.facts.merge(other, student)
+        others = set[Student]().union(*(self._fitting(by_ids, step) for step in STEPS)) - taken.keys()
+        if len(others) != 1:
+            return
+        [other] = others
+        if other.is_listed or other.ids:  # then more than a file name is known of `other`, who may be somebody else
+            return
+        student.name = other.name  # folders and seeds are based on this name
+        student.is_named = other.is_named
+        self.facts.merge(other, student)
 
     def _join_names(self, taken: Mapping[Student, Identity]) -> dict[Student, Student]:
         """Merges pairs of roster entries that are really one student: one entry has only an id, the other only a name.
@@ -258,53 +366,78 @@ class Matcher:
         Such a pair arises when one list has only ids and another only names. A row in `taken` that has both reveals the
         pair. The entry with the name stays. Returns a dict from each removed entry to the entry that stays.
         """
-        nameless: dict[Student, Student] = {}
-        for student, identity in taken.items():
-            if student.names or student.key not in self.facts.roster.students:
+        nameless_of: dict[Student, Student] = {}
+        for student, row in taken.items():
+            if student.names or not self._is_in_roster(student):
                 continue
-            fitting = ([s for s in self._fitting(identity, step) if not s.ids and s not in taken] for step in STEPS)
-            other = self._one(next(filter(None, fitting), []), identity)
-            if other is not None and (first := nameless.setdefault(other, student)) is not student:
-                raise self._unclear(
-                    identity, f"and {_described(taken[first])} both match the known student {self._title(other)}"
-                )
-        for other, student in nameless.items():
-            self.facts.merge(student, other)
-        return {student: other for other, student in nameless.items()}
+            named = self._one(self._closest(row, lambda other: not other.ids and other not in taken), row)
+            if named is None:
+                continue
+            first = nameless_of.setdefault(named, student)
+            if first is not student:
+                raise self._both_match(row, taken[first], named)
+        for named, nameless in nameless_of.items():
+            self.facts.merge(nameless, named)
+        return {nameless: named for named, nameless in nameless_of.items()}
+
+    # -------------------------------------------------------------- learning from a match
 
     def _learn(self, student: Student, identity: Identity) -> None:
+        """Adds the names, ids and files of `identity` to the roster entry that it has matched."""
         is_sure = student in self._holders(identity) or not self.names.keys().isdisjoint(identity.aliases)
-        known, given = ([value for _, value in ids if "@" in value] for ids in (student.ids, identity.ids))
-        if known and given and not is_sure and {*known}.isdisjoint(given):
-            text = (
-                f"{identity.name} ({given[0]}) is matched by name alone with a known student whose address is "
-                f"{' or '.join(known)}; check that this is the same student"
-            )
-            self.notes.append(f"{identity.where}: {plain(text)}")
-            identity = replace(identity, ids=())
+        if not is_sure:  # only the name has matched
+            identity = self._without_doubtful_ids(student, identity)
         if identity.is_file and not student.is_named and identity.name != student.name:
-            is_first = student.key not in self.facts.work and student.key not in self.facts.shown
-            is_new = all(owner_of(file).student != identity.name for file in student.files)
-            if is_new and not is_first and (is_sure or identity.name not in student.names):
-                self.notes.append(
-                    plain(f"the submission {identity.where} counts for {self._title(student)}, who was graded before")
-                )
-            if is_first or (is_new and is_sure):
-                student.name = readable(identity.name)
-            if is_new and is_sure and not is_first and not any(kind == CANVAS for kind, _ in identity.ids):
-                student.listed_name = ""  # the student has a new name, which the lists do not have yet
+            self._learn_name_from_file(student, identity, is_sure=is_sure)
         if identity.names and not student.names and student.name.isdigit():  # only an id was known
             student.name = readable(identity.name)
-        own = (mark for mark in identity.ids if self._is_free(mark, student))
-        student.learn(replace(identity, ids=tuple(own)), self.parts)
+        student.learn(replace(identity, ids=self._free_ids(identity, student)), self.parts)
 
-    def _is_free(self, mark: Id, student: Student) -> bool:
-        holders = self._by_mark.get(_comparable(mark), ())
-        return all(holder is student or holder.key not in self.facts.roster.students for holder in holders)
+    def _without_doubtful_ids(self, student: Student, identity: Identity) -> Identity:
+        """Returns `identity` without ids, and warns, if it has only other e-mail addresses than `student` has.
 
-    def _marks_of(self, student: Student) -> list[Id]:
-        numbers = (number for part in self.parts for number in student.participants.get(part, ()))
-        return [*student.ids, *(("participant", number) for number in numbers)]
+        The person may be a namesake, whose ids must not be stored as those of `student`.
+        """
+        known = _addresses(student.ids)
+        given = _addresses(identity.ids)
+        if not known or not given or {*known} & {*given}:
+            return identity
+        text = (
+            f"{identity.name} ({given[0]}) is matched by name alone with a known student whose address is "
+            f"{' or '.join(known)}; check that this is the same student"
+        )
+        self.notes.append(f"{identity.where}: {plain(text)}")
+        return replace(identity, ids=())
+
+    def _learn_name_from_file(self, student: Student, file: Identity, *, is_sure: bool) -> None:
+        """Decides whether `student` takes the name in `file`, which differs from the student's current name.
+
+        `is_sure` says whether an id or the `--names` file has matched `file` with `student`, and not only a name.
+        """
+        was_graded = student.key in self.facts.work or student.key in self.facts.shown
+        if not was_graded:  # no folder or seed is based on the current name yet
+            student.name = readable(file.name)
+            return
+        if any(owner_of(earlier).student == file.name for earlier in student.files):
+            return  # an earlier file had this name, so the name is not new
+        if is_sure or file.name not in student.names:
+            self.notes.append(
+                plain(f"the submission {file.where} counts for {self._title(student)}, who was graded before")
+            )
+        if not is_sure:
+            return
+        student.name = readable(file.name)
+        if CANVAS not in dict(file.ids):  # Canvas's files have names such as `amesann`, so the listed name is better
+            student.listed_name = ""  # the student has a new name, which the lists do not have yet
+
+    def _free_ids(self, identity: Identity, student: Student) -> tuple[Id, ...]:
+        """Returns the ids of `identity` that belong to nobody other than `student`."""
+        free = []
+        for mark in identity.ids:
+            holders = filter(self._is_in_roster, self._by_mark.get(_comparable(mark), ()))
+            if all(holder is student for holder in holders):
+                free.append(mark)
+        return tuple(free)
 
     # -------------------------------------------------------------- errors
 
@@ -314,19 +447,24 @@ class Matcher:
         That can happen if several files were matched to the entry by name alone, before the namesake was known.
         """
         pairs = [(row, student) for row, student in zip(identities, found, strict=True) if not row.is_file]
-        new = {row.name for row, student in pairs if student is None and row.marks}
+        new_names = {row.name for row, student in pairs if student is None and row.marks}
         for row, student in pairs:
-            if student is None or student.ids or student.is_named or row.name not in new.intersection(student.names):
-                continue
-            if len(files := {work.handed_in for work in self.facts.work.get(student.key, {}).values()} - {""}) > 1:
-                clash = (
-                    f"two students are called {row.name}, so {' and '.join(sorted(files))} may have different authors"
-                )
-                how = (
-                    "with --names FILE, a list with the columns name,student and, for each file, a line such as "
-                    f"`{min(files)},Ann Lee`"
-                )
-                raise UsageError(plain(f"{row.where}: {clash}; say who submitted each file {how}"))
+            if student is not None and row.name in new_names:
+                self._check_one_author(student, row)
+
+    def _check_one_author(self, student: Student, row: Identity) -> None:
+        """Raises `UsageError` if `student` has several files, and only the name in `row` connects them."""
+        if student.ids or student.is_named or row.name not in student.names:
+            return
+        files = {work.handed_in for work in self.facts.work.get(student.key, {}).values() if work.handed_in}
+        if len(files) <= 1:
+            return
+        clash = f"two students are called {row.name}, so {' and '.join(sorted(files))} may have different authors"
+        how = (
+            "with --names FILE, a list with the columns name,student and, for each file, a line such as "
+            f"`{min(files)},Ann Lee`"
+        )
+        raise UsageError(plain(f"{row.where}: {clash}; say who submitted each file {how}"))
 
     def _one(self, students: Collection[Student], identity: Identity) -> Student | None:
         if len(students) > 1:
@@ -334,25 +472,35 @@ class Matcher:
         return next(iter(students), None)
 
     def _title(self, student: Student) -> str:
+        """Returns the student's name for a message, with an id or the latest file name to tell namesakes apart."""
         title = self._titles.get(student.key, student.name)
-        marks = [*(value for _, value in student.ids), *(file for file in student.files[::-1] if file != title)]
-        return f"{title} [{marks[0]}]" if marks and marks[0] not in title else title
+        files = [file for file in reversed(student.files) if file != title]
+        details = [*student.id_values, *files]
+        if details and details[0] not in title:
+            return f"{title} [{details[0]}]"
+        return title
+
+    def _both_match(self, identity: Identity, other: Identity, student: Student) -> UsageError:
+        return self._unclear(identity, f"and {_described(other)} both match the known student {self._title(student)}")
 
     def _unclear(self, identity: Identity, what: str) -> UsageError:
-        how = "identify the student by the exact name, an e-mail address, an ID or the name of the submitted file"
+        """Returns the error that `identity` is ambiguous. `what` continues a sentence that begins with the name."""
         if identity.is_file or identity.marks:
-            alias = identity.where if identity.is_file else (*identity.ids, ("", identity.participant))[0][1]
             how = (
                 "say who this is with --names FILE, a list with the columns name,student and the line "
-                f"`{alias},NAME`; NAME is the known student's name, or a new name if this is a different person"
+                f"`{_alias_for(identity)},NAME`; NAME is the known student's name, or a new name if this is a "
+                "different person"
             )
+        else:  # the row has only a name, so no line of `--names` could single it out
+            how = "identify the student by the exact name, an e-mail address, an ID or the name of the submitted file"
         return UsageError(plain(f"{identity.where}: {_described(identity)} {what}; {how}"))
 
 
 def near(name: str, names: Iterable[str]) -> str:
     """Returns " (did you mean X?)" with the most similar of `names`, or "" if none is similar."""
     known = {alike(other): other for other in names}
-    found = difflib.get_close_matches(alike(" ".join(name.split(",")[::-1])), known, 1)
+    first_name_first = " ".join(reversed(name.split(",")))
+    found = difflib.get_close_matches(alike(first_name_first), known, 1)
     return f" (did you mean {plain(known[found[0]])}?)" if found else ""
 
 
@@ -361,7 +509,8 @@ def _comparable(mark: Id) -> Id:
 
     The numbers of Canvas, GitHub and Moodle keep their kind, since they are meaningful only within that system.
     """
-    return mark if mark[0] in (CANVAS, github.ID, "participant") else ("", mark[1])
+    kind, value = mark
+    return mark if kind in (CANVAS, github.ID, "participant") else ("", value)
 
 
 def _conflict(some: Collection[Id], others: Collection[Id]) -> str:
@@ -370,8 +519,10 @@ def _conflict(some: Collection[Id], others: Collection[Id]) -> str:
     They disagree on a kind if both have ids of that kind, but share none of them. If they disagree on several kinds,
     one of which is Canvas's ID, that kind is returned, since Canvas's ID never changes.
     """
-    kinds = ({kind for kind, _ in some} & {kind for kind, _ in others}) - {mark[0] for mark in some if mark in others}
-    return CANVAS if CANVAS in kinds else min(kinds, default="")
+    in_both = {kind for kind, _ in some} & {kind for kind, _ in others}
+    agreeing = {kind for kind, value in some if (kind, value) in others}
+    disagreeing = in_both - agreeing
+    return CANVAS if CANVAS in disagreeing else min(disagreeing, default="")
 
 
 def _differ(first: Identity, second: Identity) -> bool:
@@ -381,14 +532,45 @@ def _differ(first: Identity, second: Identity) -> bool:
     return first.is_file and first.name != second.name
 
 
+def _is_somebody_else(student: Student, identity: Identity, taken: Mapping[Student, Identity]) -> bool:
+    """Whether `student` is certainly not the person in `identity`, even if the names fit.
+
+    `taken` maps each student who has been matched in this list to the matching row.
+    """
+    if student in taken and _differ(taken[student], identity):
+        return True
+    return _conflict(identity.ids, student.ids) == CANVAS  # of all ids, only Canvas's never changes
+
+
+def _preferred(students: list[Student], identity: Identity, among: Collection[str]) -> list[Student]:
+    """Narrows down the `students` who fit the name in `identity` equally well. At least one of them remains."""
+    if not identity.is_file and not identity.marks:
+        # A row with only a name means a student who is still called so, rather than one whom `--names` has renamed.
+        students = [student for student in students if not _is_renamed(student, identity.name)] or students
+    return [student for student in students if student.key in among] or students
+
+
+def _words_beside_number(identity: Identity, student: Student) -> set[str]:
+    """Returns the words of the name in the files that have the Moodle number of `identity`.
+
+    The files are those of `identity`, or those of `student` if `identity` is a row of a list. If none of them has that
+    number, the words of the student's known names are returned.
+    """
+    files = identity.files if identity.is_file else student.files
+    names = [owner.student for owner in map(owner_of, files) if owner.number == identity.participant]
+    return _words(" ".join(names or student.names))
+
+
 def _listed_name(student: Student, line: Identity) -> str:
     """Returns the new `listed_name` of `student`, given the student's row `line` in a list.
 
     That is normally the name in the row. The old name is kept if the row has only an id, or if the row's name adds no
     word to the old name.
     """
-    is_id = not line.names or any(alike(line.name) == value for _, value in student.ids) or "@" in line.name
-    return student.listed_name if is_id or _words(line.name) <= _words(student.listed_name) else readable(line.name)
+    is_id = not line.names or alike(line.name) in student.id_values or "@" in line.name
+    if is_id or _words(line.name) <= _words(student.listed_name):
+        return student.listed_name
+    return readable(line.name)
 
 
 def _is_renamed(student: Student, name: str) -> bool:
@@ -396,7 +578,21 @@ def _is_renamed(student: Student, name: str) -> bool:
 
     An appended id does not count: `Wei Li (wei@example.edu)` is still Wei Li.
     """
-    return student.is_named and student.name not in (name, *(f"{name} ({value})" for _, value in student.ids))
+    return student.is_named and student.name not in (name, *(f"{name} ({value})" for value in student.id_values))
+
+
+def _addresses(ids: Iterable[Id]) -> list[str]:
+    return [value for _, value in ids if "@" in value]
+
+
+def _alias_for(identity: Identity) -> str:
+    """Returns a text by which a row of the `--names` file can single out `identity`."""
+    if identity.is_file:
+        return identity.where
+    if identity.ids:
+        _, value = identity.ids[0]
+        return value
+    return identity.participant
 
 
 def _described(identity: Identity) -> str:

@@ -45,6 +45,11 @@ class Student(Struct, omit_defaults=True, eq=False):
     is_trial: bool = False
 
     @property
+    def id_values(self) -> list[str]:
+        """The student's ids without their kinds."""
+        return [value for _, value in self.ids]
+
+    @property
     def is_anonymous(self) -> bool:
         """Whether the entry is known only by a number that Moodle's anonymous marking has given it in one part."""
         numbers = {number for given in self.participants.values() for number in given}
