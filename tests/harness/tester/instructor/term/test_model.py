@@ -101,7 +101,7 @@ def a_reopening_is_a_hand_in(patch: pytest.MonkeyPatch) -> None:
 
 
 def a_draft_displaces_work(patch: pytest.MonkeyPatch) -> None:
-    patch.setattr(read_class, "_keep_over_drafts", lambda *_: [])
+    patch.setattr(read_class, "keep_over_drafts", lambda *_: [])
 
 
 def the_default_group_is_a_team(patch: pytest.MonkeyPatch) -> None:

@@ -1,0 +1,187 @@
+"""Stores the submissions of a download in the facts, and decides what becomes of the work that is stored already."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from dataclasses import replace
+
+from msgspec import structs
+
+from tester.base.text import some
+from tester.course.rules.course_rules import Course
+from tester.course.rules.days_late import shown_days
+from tester.course.submission.submission import Refusal, Submission
+from tester.instructor.intake.one_for_each_student import Taken
+from tester.instructor.lists.safe_text import plain
+from tester.instructor.term.class_input import ClassInput
+from tester.instructor.term.facts import SECOND, Facts, Work
+from tester.instructor.term.lateness import ON_TIME, HandInTime, Times, is_reopened
+from tester.instructor.term.repairs import Repairs
+from tester.instructor.term.roster import Roster
+
+__all__ = ["keep_over_drafts", "record_work"]
+
+
+def keep_over_drafts(facts: Facts, parts: Sequence[str], download: dict[str, Taken], times: Times) -> list[str]:
+    """Changes `download` and `times` in place: a draft does not displace work that its student has handed in.
+
+    Returns a warning that names the students whose drafts have other files than that work.
+    """
+    names = []
+    for key, taken in download.items():
+        works = facts.work.get(key, {})
+        stored = works.get(parts[0])
+        if not isinstance(stored, Submission) or not _is_draft_over(stored, taken.result, times[key]):
+            continue
+        # A download has one submission for all parts, so the stored work can replace it only if all parts share it.
+        if not all(_has_same_files(works.get(part), stored) for part in parts):
+            continue
+        download[key] = replace(taken, result=stored)
+        times[key] = None  # the stored time stays
+        if not _has_same_files(stored, taken.result):
+            names.append(plain(facts.roster.titles()[key]))
+    if not names:
+        return []
+    return [
+        f"the earlier work of {some(names)} still counts, because the new work is only a draft; to grade the draft "
+        "instead, choose 'Submit for grading' in Moodle, and download again"
+    ]
+
+
+def _is_draft_over(stored: Submission, new: Work, time: HandInTime | None) -> bool:
+    """Whether `new`, which arrived at `time`, is only a draft, while `stored` was really handed in."""
+    if time is None or not time.arrival.is_draft or stored.arrival.is_draft:
+        return False
+    # An earlier release may have stored this very draft, without the mark of a draft.
+    is_this_draft = _has_same_files(stored, new) and stored.arrival.at == time.arrival.at
+    return not is_this_draft
+
+
+def _has_same_files(stored: Work | None, new: Work) -> bool:
+    return isinstance(stored, Submission) and stored.digest == getattr(new, "digest", "")  # a refusal has no digest
+
+
+def record_work(
+    facts: Facts, download: Mapping[str, Taken], times: Times, request: ClassInput, course: Course, repairs: Repairs
+) -> list[str]:
+    """Stores the submissions of `download` in `facts`.
+
+    Returns a warning for each stored submission that is replaced, since the replacement may be an older version.
+    """
+    before = facts.counted()
+    titles = facts.roster.titles()
+    _drop_work(facts, _obsolete_keys(facts, download, times, only=request.only), course.parts)
+    for part in course.parts:
+        _drop_superseded_by_teams(facts, download, part)
+        due = course.due_at(part)
+        due_dates = facts.dates.setdefault(part, [])
+        if due is not None and due not in due_dates:
+            due_dates.append(due)
+        for key, taken in download.items():
+            work = _timed(taken.result, times[key], facts.work.get(key, {}).get(part), due, due_dates)
+            facts.put(key, repairs.record(key, part, taken, work, is_timed=request.is_timed), [part])
+            facts.contested.pop((key, part), None)  # the new submission settles which of two earlier ones counts
+    facts.check_uncontested()
+    return _replacements(before, facts.counted(), titles, course, is_dry_run=request.dry_run)
+
+
+def _obsolete_keys(facts: Facts, download: Mapping[str, Taken], times: Times, *, only: bool) -> list[str]:
+    """Returns the keys of the stored work that is not in `download`, and that no longer counts in the current parts."""
+    keys = []
+    for key in facts.work:
+        if key in download:
+            continue
+        # A reopened attempt has no files, so the student's absence from the download does not withdraw the work.
+        is_left_out = only and not is_reopened(times, key)
+        is_former_extra_submission = key.partition(SECOND)[0] in download
+        if is_left_out or is_former_extra_submission:
+            keys.append(key)
+    return keys
+
+
+def _drop_work(facts: Facts, keys: Sequence[str], parts: Sequence[str]) -> None:
+    """Drops the work of `keys` in `parts`. A student who was known only from that work leaves the roster."""
+    roster = facts.roster
+    needed = _needed_without_work(roster)
+    for key in keys:
+        facts.drop(key, parts)
+        if key in roster.students and key not in facts.work and key not in needed:
+            roster.remove(roster.students[key])
+
+
+def _needed_without_work(roster: Roster) -> set[str]:
+    """Returns the keys of the entries that stay in the roster even without work: listed students, teams and members."""
+    needed = {key for key, student in roster.students.items() if student.is_listed or student.is_team}
+    for part in roster.teams:
+        needed.update(roster.teams_in(part))
+    return needed
+
+
+def _drop_superseded_by_teams(facts: Facts, download: Mapping[str, Taken], part: str) -> None:
+    """Drops the stored work in `part` that would count instead of, or beside, a team's submission in `download`."""
+    superseded: set[str] = set()
+    files = set()
+    for team in facts.roster.teams.get(part, ()):
+        if team.author in download:
+            files.add(download[team.author].handed_in)
+            if team.is_shared:  # a member's own work would take precedence over the team's
+                superseded.update(team.members)
+    # A grading of format 2 has a copy of the team's file for each member.
+    superseded |= {key for key, works in facts.work.items() if part in works and works[part].handed_in in files}
+    for key in superseded - download.keys():
+        facts.drop(key, [part])
+
+
+def _timed(
+    work: Work, time: HandInTime | None, stored: Work | None, due: float | None, former: Sequence[float]
+) -> Work:
+    """Returns `work` with its hand-in time set from `time`, or from the `stored` work if `time` is None.
+
+    If the same files are already stored with the same time, their stored arrival is reused. It remembers the due date
+    that applied when the time was first recorded.
+
+    Args:
+        stored: the student's stored work for the part, or None if there is none.
+        due: the part's current due date, in seconds since 1970.
+        former: all due dates that the part has been graded with.
+    """
+    if time is None:
+        if stored is not None:
+            return replace(work, arrival=stored.arrival, days_late=stored.days_late)
+        time = ON_TIME
+    if stored is not None and _has_same_files(stored, work):
+        arrival = structs.replace(stored.arrival, is_draft=time.arrival.is_draft)
+        as_listed = structs.replace(arrival, due_then=None)  # an arrival gets `due_then` only when it is stored
+        if time == HandInTime(as_listed, stored.days_late):
+            return replace(work, arrival=arrival, days_late=stored.days_late)
+    return replace(work, arrival=time.arrival.stored_under(due, former), days_late=time.days_late)
+
+
+def _replacements(
+    before: Mapping[str, Mapping[str, Work]],
+    after: Mapping[str, Mapping[str, Work]],
+    titles: Mapping[str, str],
+    course: Course,
+    *,
+    is_dry_run: bool,
+) -> list[str]:
+    """Returns a warning for each submission that counted `before`, and has other files or lateness `after`.
+
+    The parts in which a student has the same change share one warning.
+    """
+    verb = "would replace" if is_dry_run else "replaces"
+    parts_by_change: dict[tuple[str, str], list[str]] = {}
+    for key, works in after.items():
+        for part in works.keys() & before.get(key, {}).keys() & {*course.parts}:
+            new = _version(works[part], course)
+            old = _version(before[key][part], course)
+            if new != old and isinstance(before[key][part], Submission):
+                parts_by_change.setdefault((plain(titles[key]), f"{new} {verb} {old}"), []).append(part)
+    return [f"{name}, {', '.join(sorted(parts))}: {change}" for (name, change), parts in parts_by_change.items()]
+
+
+def _version(work: Work, course: Course) -> str:
+    if isinstance(work, Refusal):
+        return "a refused submission"
+    days = work.arrival.days_late(work.days_late, course.due_at(work.parts[0]), course.timezone)
+    return f"submission {work.digest[:8]} ({shown_days(days)} late)"
