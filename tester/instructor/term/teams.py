@@ -7,13 +7,14 @@ A list replaces only the teams that it names, and only in the parts of the curre
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from pathlib import Path
+from typing import NamedTuple
 
 from labrpc.errors import UsageError
 from tester.base.text import some
 from tester.course.submission.submission_names import alike
-from tester.instructor.intake.identity import owner_of
+from tester.instructor.intake.identity import Identity, owner_of
 from tester.instructor.intake.students_in_list import EXPORTED, TEAM, WHO, identity_in, name_in
 from tester.instructor.lists.safe_text import plain
 from tester.instructor.lists.spreadsheet import SheetRow, Table, read_tables
@@ -39,7 +40,9 @@ def read_teams(path: Path, matcher: Matcher) -> Sequence[SheetRow]:
     """Returns the rows of a list of teams. Raises `UsageError` if the file cannot be read."""
 
     def is_header(columns: Sequence[str]) -> bool:
-        return not {*columns}.isdisjoint(TEAM) and not {*columns}.isdisjoint(WHO - {*TEAM})
+        has_team = not {*columns}.isdisjoint(TEAM)
+        has_student = not {*columns}.isdisjoint(WHO - {*TEAM})
+        return has_team and has_student
 
     with moodle.english_only(path):
         table = best_reading(read_tables(path, "--teams", is_header, "name,team"), matcher)
@@ -56,11 +59,12 @@ def default_group(rows: Sequence[SheetRow]) -> list[str]:
         if moodle.is_in_default_group(row) and moodle.state_of(row) not in (None, moodle.State.NONE)
     ]
     prevent = "To prevent submissions without a group, set 'Require group to make submission' in Moodle"
-    if len(names) < 2:
+    if not names:
+        return []
+    if len(names) == 1:
         return [
-            f"{name} is in no group, and gets the points of the submission that Moodle calls "
+            f"{names[0]} is in no group, and gets the points of the submission that Moodle calls "
             f"'{moodle.DEFAULT_GROUP}'. {prevent}"
-            for name in names
         ]
     return [
         f"{some(names, len(names))} are in no group, and share the submission that Moodle calls "
@@ -69,48 +73,100 @@ def default_group(rows: Sequence[SheetRow]) -> list[str]:
     ]
 
 
+# ------------------------------------------------------------------ work that turns out to be a team's
+
+
 def claim_work(facts: Facts, rows: Sequence[SheetRow]) -> None:
     """Moves stored work from a student to a team, if the work's file is named after a team in `rows`.
 
     Canvas names a team's file with the ID of one member. So while the team was unknown, its work may have been credited
     to that member alone. Call this before the rows are matched with the roster.
     """
-    names = {alike(name): name for row in reversed(rows) if (name := row.first(TEAM))}.values()
-    people = {alike(text) for who in map(identity_in, rows) for text in (*who.names, *(id[1] for id in who.ids))}
-    teams = TeamNames(Team(name) for name in sorted(names) if alike(name) not in people)
-    if names:
-        name_old_teams(facts, teams, map(identity_in, rows))
+    names = _team_names(rows)
+    if not names:
+        return
+    people = [identity_in(row) for row in rows]
+    # If a team has the name of a person, a file with that name may be the person's own work.
+    names_of_people = {alike(text) for who in people for text in _names_and_ids(who)}
+    teams = TeamNames(Team(name) for name in names if alike(name) not in names_of_people)
+    name_old_teams(facts, teams, people)
     index = TeamIndex(facts.roster)
-    for student in [student for student in facts.roster.students.values() if names and not student.is_team]:
-        claimed = set()
-        for part, work in list(facts.work.get(student.key, {}).items()):
-            name = student.name if student.is_named else work.original or student.name
-            team = teams.of_file([name], "" if student.is_named else work.handed_in)
-            if team is None:
-                continue
-            keeps_key = not student.is_listed and all(
-                known == name or team.is_called(known, work.handed_in) for known in student.names
-            )
-            author = index.author_of(team, name, student if keeps_key else None)
-            index.named(part, team.name).author = author.key
-            if author is student:
-                continue
-            facts.move(student, author, [part])
-            if part in facts.shown.get(student.key, {}):
-                facts.shown.setdefault(author.key, {})[part] = facts.shown[student.key].pop(part)
-            if part in facts.exceptions.get(student.key, {}):
-                facts.exceptions.setdefault(author.key, {})[part] = facts.exceptions[student.key].pop(part)
-            claimed.add(name)
-            student.names = [
-                known for known in student.names if known != name and not team.is_called(known, work.handed_in)
-            ]
-            student.files = [file for file in student.files if not team.is_called(owner_of(file).student, file)]
-        if student.key not in facts.work and not student.is_listed and student.name not in student.names:
-            facts.roster.remove(student)
-        elif not student.is_team and student.name in claimed:
-            own = (entry.original for entry in facts.work.get(student.key, {}).values())
-            left = (*own, *student.names[::-1], *(value for _, value in student.ids), student.name)
-            student.name, student.is_named = next(filter(None, left)), False
+    for student in list(facts.roster.students.values()):
+        if not student.is_team:
+            lost_names = _claim_from(student, facts, teams, index)
+            _correct_entry(student, facts, lost_names)
+
+
+def _team_names(rows: Sequence[SheetRow]) -> list[str]:
+    """Returns the sorted names of the teams in `rows`, each as its first row spells it."""
+    names: dict[str, str] = {}
+    for row in rows:
+        if name := row.first(TEAM):
+            names.setdefault(alike(name), name)
+    return sorted(names.values())
+
+
+def _names_and_ids(person: Identity) -> list[str]:
+    return [*person.names, *(value for _, value in person.ids)]
+
+
+def _claim_from(student: Student, facts: Facts, teams: TeamNames, index: TeamIndex) -> set[str]:
+    """Gives the work of `student` that is named after one of `teams` to that team.
+
+    Returns the names under which the work that has left the student's entry was handed in.
+    """
+    lost_names = set()
+    for part, work in list(facts.work.get(student.key, {}).items()):
+        if student.is_named:  # the `--names` file overrules the file's name
+            name = student.name
+            team = teams.of_file([name], "")
+        else:
+            name = work.original or student.name
+            team = teams.of_file([name], work.handed_in)
+        if team is None:
+            continue
+        # An entry that has only ever stood for the team becomes the team's, so that its key and its folder stay.
+        is_only_the_team = not student.is_listed and not _names_besides(student, team, name, work.handed_in)
+        author = index.author_of(team, name, student if is_only_the_team else None)
+        index.named(part, team.name).author = author.key
+        if author is not student:
+            _move_part(facts, student, author, part)
+            student.names = _names_besides(student, team, name, work.handed_in)
+            student.files = _files_besides(student, team)
+            lost_names.add(name)
+    return lost_names
+
+
+def _names_besides(student: Student, team: Team, name: str, file: str) -> list[str]:
+    """Returns the names of `student` that are not those of `team`, which has handed in `file` under `name`."""
+    return [known for known in student.names if known != name and not team.is_called(known, file)]
+
+
+def _files_besides(student: Student, team: Team) -> list[str]:
+    return [file for file in student.files if not team.is_called(owner_of(file).student, file)]
+
+
+def _move_part(facts: Facts, student: Student, author: Student, part: str) -> None:
+    """Moves the work in `part` from `student` to `author`, with its exceptions and the points that were last shown."""
+    facts.move(student, author, [part])
+    if part in facts.shown.get(student.key, {}):
+        facts.shown.setdefault(author.key, {})[part] = facts.shown[student.key].pop(part)
+    if part in facts.exceptions.get(student.key, {}):
+        facts.exceptions.setdefault(author.key, {})[part] = facts.exceptions[student.key].pop(part)
+
+
+def _correct_entry(student: Student, facts: Facts, lost_names: Collection[str]) -> None:
+    """Removes the entry `student` if nothing is left of it, or renames it if its name has turned out to be a team's."""
+    if student.key not in facts.work and not student.is_listed and student.name not in student.names:
+        facts.roster.remove(student)
+    elif not student.is_team and student.name in lost_names:
+        names_in_work = [work.original for work in facts.work.get(student.key, {}).values()]
+        best_first = (*names_in_work, *reversed(student.names), *student.id_values, student.name)
+        student.name = next(filter(None, best_first))
+        student.is_named = False
+
+
+# ------------------------------------------------------------------ members
 
 
 def set_teams(
@@ -129,36 +185,114 @@ def set_teams(
     Raises:
         UsageError: the list puts a student in two teams.
     """
-    listed: dict[str, str] = {}
-    without_group = {
-        student.key for row, student in zip(rows, students, strict=True) if student and moodle.is_in_default_group(row)
-    }
-    for row, student in zip(rows, students, strict=True):
-        if student is not None and not row.cells.keys().isdisjoint(TEAM):
-            name = row.first(TEAM)
-            listed[student.key] = first = listed.get(student.key) or name
-            if name and alike(first) != alike(name):
-                both = f"{name_in(row)} is in two teams, {plain(first)} and {plain(name)}"
-                raise UsageError(f"{row.where}: {both}: remove one of the lines")
-    facts, index, kept = matcher.facts, TeamIndex(matcher.facts.roster), []
-    for part in matcher.parts if listed else ():
-        before = facts.roster.teams_in(part)
-        fixed = {team.name for team in before.values() if replaces == "none" or (team.is_shared and replaces != "all")}
-        teams = {name: index.named(part, name) for name in dict.fromkeys(listed.values()) if name}
-        named = {team.name for team in teams.values()} - fixed
-        for key in dict.fromkeys((*listed, *(key for key, team in before.items() if team.name in named))):
-            old, new = before.get(key), teams.get(listed.get(key, ""))
-            if old is new or (key in without_group and old and old.is_shared and moodle.is_default_group(old.name)):
+    listed = _ListedTeams(rows, students)
+    if not listed.team_of:
+        return []
+    roster = matcher.facts.roster
+    index = TeamIndex(roster)
+    kept = []
+    for part in matcher.parts:
+        before = roster.teams_in(part)
+        fixed = _fixed_teams(before.values(), replaces)
+        teams = {name: index.named(part, name) for name in listed.names}
+        for move in listed.moves(before, teams, fixed):
+            who = roster.students[move.key].name
+            if move.involves(fixed):
+                kept.append(
+                    plain(f"{who} is listed in {move.new_name}, but was in {move.old_name} when {part} was graded")
+                )
                 continue
-            who, was, now = facts.roster.students[key].name, *(team.name if team else "no team" for team in (old, new))
-            if any(team and team.name in fixed for team in (old, new)):
-                kept.append(plain(f"{who} is listed in {now}, but was in {was} when {part} was graded"))
-                continue
-            if old is not None:
-                old.members.remove(key)
-                matcher.notes.append(plain(f"{who}, {part}: now in {now} instead of {was}"))
-            if new is not None:
-                new.members.append(key)
+            move.apply()
+            if move.old is not None:
+                matcher.notes.append(plain(f"{who}, {part}: now in {move.new_name} instead of {move.old_name}"))
         for team in teams.values():
+            # The default group is no team, so it never gets a row and slip days of its own.
             team.is_shared |= replaces == "all" or moodle.is_default_group(team.name)
     return kept
+
+
+def _fixed_teams(teams: Iterable[Team], replaces: str) -> set[str]:
+    """Returns the names of the `teams` whose members a list may not change. `set_teams` explains `replaces`."""
+    if replaces == "all":
+        return set()
+    return {team.name for team in teams if replaces == "none" or team.is_shared}
+
+
+class _Move(NamedTuple):
+    """A change of the team of the student with the roster key `key`. None stands for no team."""
+
+    key: str
+    old: Team | None
+    new: Team | None
+
+    @property
+    def old_name(self) -> str:
+        return self.old.name if self.old else "no team"
+
+    @property
+    def new_name(self) -> str:
+        return self.new.name if self.new else "no team"
+
+    def involves(self, names: Collection[str]) -> bool:
+        return any(team is not None and team.name in names for team in (self.old, self.new))
+
+    def apply(self) -> None:
+        if self.old is not None:
+            self.old.members.remove(self.key)
+        if self.new is not None:
+            self.new.members.append(self.key)
+
+
+class _ListedTeams:
+    """What a list says about the teams of the known students. `students` holds the roster entry for each row.
+
+    Raises:
+        UsageError: the list puts a student in two teams.
+    """
+
+    def __init__(self, rows: Sequence[SheetRow], students: Sequence[Student | None]) -> None:
+        self.team_of: dict[str, str] = {}
+        """Maps a student's roster key to the name of the student's team, or to "" if the list gives no team."""
+        self._in_default_group: set[str] = set()
+        for row, student in zip(rows, students, strict=True):
+            if student is not None:
+                self._add(row, student.key)
+        self.names = [name for name in dict.fromkeys(self.team_of.values()) if name]
+
+    def _add(self, row: SheetRow, key: str) -> None:
+        if moodle.is_in_default_group(row):
+            self._in_default_group.add(key)
+        if row.cells.keys().isdisjoint(TEAM):
+            return  # without a column for teams, the row does not say that the student has no team
+        name = row.first(TEAM)
+        first = self.team_of.get(key) or name
+        self.team_of[key] = first
+        if name and alike(first) != alike(name):
+            both = f"{name_in(row)} is in two teams, {plain(first)} and {plain(name)}"
+            raise UsageError(f"{row.where}: {both}: remove one of the lines")
+
+    def moves(self, before: Mapping[str, Team], teams: Mapping[str, Team], fixed: set[str]) -> Iterator[_Move]:
+        """Yields the changes that the list asks for in one part.
+
+        Args:
+            before: the stored team of each student, by roster key.
+            teams: the stored team for each name in the list.
+            fixed: the names of the teams whose members the list may not change.
+        """
+        # The list replaces each team that it names, so a member whom it omits leaves that team.
+        replaced = {team.name for team in teams.values()} - fixed
+        former_members = [key for key, team in before.items() if team.name in replaced]
+        for key in dict.fromkeys((*self.team_of, *former_members)):
+            old = before.get(key)
+            new = teams.get(self.team_of.get(key, ""))
+            if old is not new and not self._stays_in_default_group(key, old):
+                yield _Move(key, old, new)
+
+    def _stays_in_default_group(self, key: str, old: Team | None) -> bool:
+        """Whether the student is known as an author of the default group's work, and is still in no group.
+
+        Moodle's worksheet gives no team to several students without a group, so it must not undo what `--teams` said.
+        """
+        if old is None or key not in self._in_default_group:
+            return False
+        return old.is_shared and moodle.is_default_group(old.name)
