@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection, Mapping, Sequence
+from collections.abc import Callable, Collection, Mapping, Sequence, Set
 from dataclasses import dataclass, field, replace
 
 from msgspec import structs
@@ -40,44 +40,143 @@ class Points:
     @property
     def refusals(self) -> list[Refusal]:
         """The refusals of the students who have no score at all. Each student's refusals are combined into one."""
-        only = (list(by_part.values()) for key, by_part in self.refused.items() if key not in self.scores)
-        return [replace(own[0], reason="; ".join(dict.fromkeys(work.reason for work in own))) for own in only]
+        combined = []
+        for key, by_part in self.refused.items():
+            if key not in self.scores:
+                refusals = list(by_part.values())
+                reasons = dict.fromkeys(refusal.reason for refusal in refusals)
+                combined.append(replace(refusals[0], reason="; ".join(reasons)))
+        return combined
 
 
 @collection_paused()
 def derive(facts: Facts, course: Course, outcomes: Outcomes) -> Points:
     """Computes every student's points. It has no side effects, and takes time linear in the number of students."""
-    counted, titles = facts.counted(), facts.roster.titles()
+    counted = facts.counted()
+    titles = facts.roster.titles()
     found = Points(elsewhere=_elsewhere(facts, counted, titles))
-    by_hand = {key for key, own in facts.exceptions.items() if any(grant.is_by_hand for grant in own.values())}
-    handles = facts.roster.handles()
-    folders = {
-        key: facts.roster.students[key].folder(handles[key]) if key in titles else key
-        for key in counted.keys() | by_hand & titles.keys()
-    }
-    for key, folder in sorted(folders.items(), key=lambda item: item[1]):
-        works, allowed = counted.get(key, {}), facts.exceptions.get(key, {})
+    for key, folder in _folders(facts, counted.keys()).items():
+        works = counted.get(key, {})
+        student = facts.roster.students.get(key)  # None for the key of an extra submission
         title = titles.get(key) or next(iter(works.values())).original
-        nothing = Submission(folder, "", {}, original="" if title == folder else title)
-        work = {
-            part: replace(works[part], name=folder, original=nothing.original) for part in course.parts if part in works
-        }
-        refused = {
-            part: entry
-            for part, entry in work.items()
-            if isinstance(entry, Refusal) and allowed.get(part, Allowance()).points is None
-        }
-        if refused:
-            found.refused[key] = refused
-        if work.keys() - refused.keys() or any(allowed[part].is_by_hand for part in allowed.keys() - work.keys()):
+        row = _Row(course, folder, title, works, facts.exceptions.get(key, {}), found.elsewhere.get(key, {}))
+        if row.refused:
+            found.refused[key] = row.refused
+        if row.has_points:
             found.scores[key] = replace(
-                _score(work, nothing, allowed, course, outcomes, found.elsewhere.get(key, {})),
-                refused=reasons_for(refused),
-                scales=tuple(scale for scale in facts.scales if refused.keys().isdisjoint(scale.parts)),
-                is_trial=key in titles and facts.roster.students[key].is_trial,
-                is_partial=any(allowed.get(part, Allowance()).points is None for part in found.elsewhere.get(key, ())),
+                row.score(outcomes),
+                scales=tuple(scale for scale in facts.scales if row.refused.keys().isdisjoint(scale.parts)),
+                is_trial=student is not None and student.is_trial,
             )
     return found
+
+
+def _folders(facts: Facts, with_work: Set[str]) -> dict[str, str]:
+    """Maps the key of everybody who has work, or points by hand, to their results folder. It is sorted by folder."""
+    students = facts.roster.students
+    handles = facts.roster.handles()
+    by_hand = {key for key, own in facts.exceptions.items() if any(grant.is_by_hand for grant in own.values())}
+    folders = {}
+    for key in with_work | (by_hand & students.keys()):
+        # An extra submission has no roster entry, so its folder is named after its key.
+        folders[key] = students[key].folder(handles[key]) if key in students else key
+    return dict(sorted(folders.items(), key=lambda item: item[1]))
+
+
+class _Row:
+    """The work and the exceptions that make up one row of the results, which belongs to a student or a team.
+
+    Args:
+        folder: the name of the row's results folder.
+        title: the name that the results show.
+        works, exceptions, elsewhere: the row's entries in `Facts.counted()`, `Facts.exceptions` and `Points.elsewhere`.
+    """
+
+    def __init__(
+        self,
+        course: Course,
+        folder: str,
+        title: str,
+        works: Mapping[str, Work],
+        exceptions: Mapping[str, Allowance],
+        elsewhere: Mapping[str, str],
+    ) -> None:
+        self._course = course
+        self._exceptions = exceptions
+        self._elsewhere = elsewhere
+        original = "" if title == folder else title
+        self._nothing = Submission(folder, "", {}, original=original)
+        """Stands in for the submission of a part that has none."""
+        self._work = {
+            part: replace(works[part], name=folder, original=original) for part in course.parts if part in works
+        }
+        self.refused = {
+            part: work for part, work in self._work.items() if isinstance(work, Refusal) and not self._is_set(part)
+        }
+
+    def _is_set(self, part: str) -> bool:
+        """Whether the instructor has set the points of `part`, so that its work does not matter."""
+        return part in self._exceptions and self._exceptions[part].points is not None
+
+    @property
+    def has_points(self) -> bool:
+        """Whether any part has work that is not refused, or has points by hand and no work."""
+        if self._work.keys() - self.refused.keys():
+            return True
+        return any(grant.is_by_hand for part, grant in self._exceptions.items() if part not in self._work)
+
+    def score(self, outcomes: Outcomes) -> SubmissionScore:
+        submissions = self._submissions()
+        allowed, slip_days_left = with_slip_days(self._allowances(submissions), submissions.values(), self._course)
+        scored: dict[str, PartScore] = {}
+        for part in self._course.parts:
+            if part not in submissions:
+                scored[part] = self._score_without_submission(part)
+            elif part not in scored:
+                scored |= self._score_same_code(submissions[part], submissions, outcomes)
+        parts = (replace(scored[part], allowed=allowed.get(part, Allowance())) for part in self._course.parts)
+        return SubmissionScore(
+            tuple(parts),
+            slip_days_left=slip_days_left,
+            refused=reasons_for(self.refused),
+            is_partial=not all(map(self._is_set, self._elsewhere)),
+        )
+
+    def _submissions(self) -> dict[str, Submission]:
+        """Returns the submission of each part that has one, with its days late under the current due date."""
+        submissions = {}
+        for part, work in self._work.items():
+            if isinstance(work, Submission):
+                days_late = work.arrival.days_late(work.days_late, self._course.due_at(part), self._course.timezone)
+                submissions[part] = replace(work, days_late=days_late)
+        return submissions
+
+    def _allowances(self, submissions: Mapping[str, Submission]) -> dict[str, Allowance]:
+        """Returns the exceptions, with each new deadline converted into the days of extension that it gives."""
+        allowed = dict(self._exceptions)
+        for part, submission in submissions.items():
+            grant = allowed.get(part)
+            if grant is not None and grant.until is not None:
+                days = submission.arrival.days_until(grant.until, self._course.due_at(part), self._course.timezone)
+                allowed[part] = structs.replace(grant, extension=days)
+        return allowed
+
+    def _score_without_submission(self, part: str) -> PartScore:
+        if part in self._work:
+            why = "it was refused"
+            stand_in = replace(self._nothing, handed_in=self._work[part].handed_in)
+        else:
+            why = self._elsewhere.get(part, "nothing was submitted")
+            stand_in = self._nothing
+        return score_submission(stand_in, self._course.of_part(part), (), absent={part: why}).parts[0]
+
+    def _score_same_code(
+        self, submission: Submission, submissions: Mapping[str, Submission], outcomes: Outcomes
+    ) -> dict[str, PartScore]:
+        """Scores all parts with the code of `submission` together, because a failure to start may apply to them all."""
+        parts = [part for part, other in submissions.items() if other.digest == submission.digest]
+        results = score(submission, outcomes(submission.digest), self._course, parts).parts
+        return {result.part: replace(result, submission=submissions[result.part]) for result in results}
 
 
 def without_work(facts: Facts, parts: Collection[str]) -> list[str]:
@@ -86,14 +185,24 @@ def without_work(facts: Facts, parts: Collection[str]) -> list[str]:
     Students with points set by hand are left out.
     """
     done = {key for key, works in facts.work.items() if not works.keys().isdisjoint(parts)}
-    done |= {key for part in parts for key, team in facts.roster.teams_in(part).items() if team.author in done}
-    done |= {key for key, own in facts.exceptions.items() for part in parts if part in own and own[part].is_by_hand}
+    done |= _members_of(facts, parts, authors=done)
+    done |= _with_points_by_hand(facts, parts)
     return [key for key, who in facts.roster.students.items() if key not in done and not (who.is_team or who.is_trial)]
+
+
+def _members_of(facts: Facts, parts: Collection[str], *, authors: Collection[str]) -> set[str]:
+    """Returns the members of the teams in `parts` whose work is stored under one of the keys in `authors`."""
+    return {key for part in parts for key, team in facts.roster.teams_in(part).items() if team.author in authors}
+
+
+def _with_points_by_hand(facts: Facts, parts: Collection[str]) -> set[str]:
+    return {key for key, own in facts.exceptions.items() for part in parts if part in own and own[part].is_by_hand}
 
 
 def missing_students(facts: Facts, parts: Sequence[str]) -> dict[str, list[str]]:
     """Maps each student's name to the `parts` for which the student has no work. The names are sorted."""
-    titles, found = facts.roster.titles(), dict[str, list[str]]()
+    titles = facts.roster.titles()
+    found: dict[str, list[str]] = {}
     for part in parts:
         for key in without_work(facts, [part]):
             found.setdefault(titles[key], []).append(part)
@@ -105,50 +214,25 @@ def _elsewhere(
 ) -> dict[str, dict[str, str]]:
     """Returns `Points.elsewhere`. `counted` and `titles` are the results of the methods with these names."""
     found: dict[str, dict[str, str]] = {}
-    teams = [(part, team) for part, own in facts.roster.teams.items() for team in own]
-    teams = [(part, team) for part, team in teams if part in counted.get(team.author, ())]
-    for part, team in teams:
-        for key in (key for key in team.members if part not in counted.get(key, ())):
-            found.setdefault(key, {})[part] = f"the work is graded in the row of the team {titles[team.author]}"
-    for _, team in teams:
-        parts = {part for key in team.members for part in (*counted.get(key, ()), *found.get(key, ()))}
-        why = "the members did not work in this team, so their work is graded in other rows"
-        found.setdefault(team.author, {}).update(dict.fromkeys(parts - counted[team.author].keys(), why))
+    teams_with_row = []
+    for part, teams in facts.roster.teams.items():
+        for team in teams:
+            if part not in counted.get(team.author, ()):
+                continue  # the team has no work, or its work counts as each member's own
+            teams_with_row.append(team)
+            for key in team.members:
+                if part not in counted.get(key, ()):
+                    found.setdefault(key, {})[part] = f"the work is graded in the row of the team {titles[team.author]}"
+    why = "the members did not work in this team, so their work is graded in other rows"
+    for team in teams_with_row:
+        parts_of_members = {part for key in team.members for part in (*counted.get(key, ()), *found.get(key, ()))}
+        found.setdefault(team.author, {}).update(dict.fromkeys(parts_of_members - counted[team.author].keys(), why))
     return found
-
-
-def _score(
-    work: Mapping[str, Work],
-    nothing: Submission,
-    exceptions: Mapping[str, Allowance],
-    course: Course,
-    outcomes: Outcomes,
-    elsewhere: Mapping[str, str],
-) -> SubmissionScore:
-    submissions, allowed = {}, dict(exceptions)
-    for part, entry in work.items():
-        if isinstance(entry, Submission):
-            when = course.due_at(part), course.timezone
-            submissions[part] = replace(entry, days_late=entry.arrival.days_late(entry.days_late, *when))
-            if part in allowed and (until := allowed[part].until) is not None:
-                allowed[part] = structs.replace(allowed[part], extension=entry.arrival.days_until(until, *when))
-    allowed, left = with_slip_days(allowed, submissions.values(), course)
-    scored: dict[str, PartScore] = {}
-    for part in course.parts:
-        if part not in submissions:
-            why = "it was refused" if part in work else elsewhere.get(part, "nothing was submitted")
-            file = work[part].handed_in if part in work else ""
-            absent = score_submission(replace(nothing, handed_in=file), course.of_part(part), (), absent={part: why})
-            scored[part] = absent.parts[0]
-        elif part not in scored:  # score parts with the same code together: a failure to start may apply to all
-            same = [other for other, entry in submissions.items() if entry.digest == submissions[part].digest]
-            for result in score(submissions[part], outcomes(submissions[part].digest), course, same).parts:
-                scored[result.part] = replace(result, submission=submissions[result.part])
-    parts = (replace(scored[part], allowed=allowed.get(part, Allowance())) for part in course.parts)
-    return SubmissionScore(tuple(parts), slip_days_left=left)
 
 
 def reasons_for(refused: Mapping[str, Refusal]) -> str:
     """Returns a text such as `2A, 2B: the zip is damaged` for the refusals of each part."""
-    reasons = dict.fromkeys(refusal.reason for refusal in refused.values())
-    return "; ".join(f"{', '.join(part for part in refused if refused[part].reason == why)}: {why}" for why in reasons)
+    parts_by_reason: dict[str, list[str]] = {}
+    for part, refusal in refused.items():
+        parts_by_reason.setdefault(refusal.reason, []).append(part)
+    return "; ".join(f"{', '.join(parts)}: {reason}" for reason, parts in parts_by_reason.items())
