@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Collection, Sequence
 from dataclasses import replace
 
 from labrpc.errors import UsageError
@@ -13,7 +13,7 @@ from tester.instructor.intake.one_for_each_student import Taken, one_of
 from tester.instructor.lists.safe_text import plain
 from tester.instructor.term.facts import SECOND
 from tester.instructor.term.matching import Matcher
-from tester.instructor.term.roster import Student
+from tester.instructor.term.roster import Roster, Student, Team
 from tester.instructor.term.team_index import TeamIndex
 
 __all__ = ["by_author"]
@@ -27,45 +27,77 @@ def by_author(matcher: Matcher, download: Sequence[Taken]) -> dict[str, Taken]:
     Raises:
         UsageError: it is unclear which student a file belongs to, or a member of a team also handed in work alone.
     """
-    students, identities = matcher.facts.roster.students, [identity_of(taken) for taken in download]
-    known = {alike(name): who for who in students.values() if who.key in matcher.facts.work for name in who.names}
+    identities = [identity_of(taken) for taken in download]
+    namesakes = _Namesakes(matcher)
     index = TeamIndex(matcher.facts.roster)
     teams = [_team(matcher, index, identity) for identity in identities]
     alone = [identity for identity, team in zip(identities, teams, strict=True) if team is None]
-    before = {*students}
-    found = iter(matcher.record(alone, enrols=True))
-    groups: dict[str, list[Taken]] = {}
-    first: dict[str, tuple[Student, Identity]] = {}
+    students = iter(matcher.record(alone, enrols=True))
+    submissions: dict[str, list[Taken]] = {}
     for taken, identity, team in zip(download, identities, teams, strict=True):
-        author = team or next(found)
+        author = team or next(students)
         assert author is not None
-        other, twin = first.setdefault(identity.name, (author, identity))
-        if other is not author and not any(student.is_named or student.ids for student in (author, other)):
-            clash = plain(f"{taken.among} has two students called {identity.name}: {twin.where} and {identity.where}")
-            how = (
-                "with --names FILE, a list with the columns name,student and, for each submission, a line such as "
-                f"`{plain(identity.where)},Ann Lee`"
-            )
-            raise UsageError(f"{clash}; tell them apart {how}")
-        if author.key not in before and identity.ids and not (team or author.is_named) and alike(author.name) in known:
-            text = (
-                f"the student ID of {identity.where} differs from the ID of an earlier submission with the name "
-                f"{identity.name}, so the authors count as two "
-            )
-            matcher.notes.append(
-                plain(f"{text}students; if {identity.name} is a team, list the members with --teams FILE")
-            )
+        namesakes.check_in_download(author, identity, taken.among)
+        if team is None:
+            namesakes.warn_if_graded_before(author, identity)
         file = taken.handed_in if team else taken.result.handed_in
         result = replace(taken.result, name=author.key, original=identity.name, handed_in=file)
-        groups.setdefault(author.key, []).append(replace(taken, result=result))
-    for part in matcher.parts:
-        for key, own_team in matcher.facts.roster.teams_in(part).items():
-            if own_team.is_shared and key in groups and own_team.author in groups:
-                both = plain(
-                    f"{students[key].name} would have 2 submissions, one alone and one with the team {own_team.name}"
+        submissions.setdefault(author.key, []).append(replace(taken, result=result))
+    return _one_for_each_author(matcher, submissions)
+
+
+class _Namesakes:
+    """Watches for different authors with the same name. Create it before the download is matched with the roster."""
+
+    def __init__(self, matcher: Matcher) -> None:
+        self._notes = matcher.notes
+        students = matcher.facts.roster.students
+        self._earlier_keys = {*students}
+        with_work = (who for who in students.values() if who.key in matcher.facts.work)
+        self._names_with_work = {alike(name) for who in with_work for name in who.names}
+        self._first_by_name: dict[str, tuple[Student, Identity]] = {}
+
+    def check_in_download(self, author: Student, identity: Identity, download_path: str) -> None:
+        """Raises `UsageError` if an earlier file has another author of this name, and nothing tells the two apart."""
+        other, twin = self._first_by_name.setdefault(identity.name, (author, identity))
+        if other is author or any(student.is_named or student.ids for student in (author, other)):
+            return
+        clash = plain(f"{download_path} has two students called {identity.name}: {twin.where} and {identity.where}")
+        how = (
+            "with --names FILE, a list with the columns name,student and, for each submission, a line such as "
+            f"`{plain(identity.where)},Ann Lee`"
+        )
+        raise UsageError(f"{clash}; tell them apart {how}")
+
+    def warn_if_graded_before(self, author: Student, identity: Identity) -> None:
+        """Warns if only its id makes `author` a new student. The two may be one team, whose sender has changed."""
+        is_new = author.key not in self._earlier_keys
+        if is_new and identity.ids and not author.is_named and alike(author.name) in self._names_with_work:
+            self._notes.append(
+                plain(
+                    f"the student ID of {identity.where} differs from the ID of an earlier submission with the name "
+                    f"{identity.name}, so the authors count as two students; if {identity.name} is a team, list the "
+                    "members with --teams FILE"
                 )
-                raise UsageError(f"{both}; remove one of the submissions, or correct the team with --teams")
-    return {key: work for author, own in groups.items() for key, work in _choose_one(students[author], own).items()}
+            )
+
+
+def _one_for_each_author(matcher: Matcher, submissions: dict[str, list[Taken]]) -> dict[str, Taken]:
+    roster = matcher.facts.roster
+    for part in matcher.parts:
+        _check_not_alone_and_in_team(roster, part, submissions)
+    chosen: dict[str, Taken] = {}
+    for key, own in submissions.items():
+        chosen |= _choose_one(roster.students[key], own)
+    return chosen
+
+
+def _check_not_alone_and_in_team(roster: Roster, part: str, authors: Collection[str]) -> None:
+    for key, team in roster.teams_in(part).items():
+        if team.is_shared and key in authors and team.author in authors:
+            name = roster.students[key].name
+            both = plain(f"{name} would have 2 submissions, one alone and one with the team {team.name}")
+            raise UsageError(f"{both}; remove one of the submissions, or correct the team with --teams")
 
 
 def _team(matcher: Matcher, index: TeamIndex, identity: Identity) -> Student | None:
@@ -73,13 +105,16 @@ def _team(matcher: Matcher, index: TeamIndex, identity: Identity) -> Student | N
 
     `identity` is what the file's name says about its author.
     """
-    given = [matcher.names[alias] for alias in (*identity.aliases, alike(identity.name)) if alias in matcher.names][:1]
-    roster, author = matcher.facts.roster, None
+    aliases = (*identity.aliases, alike(identity.name))
+    given = [matcher.names[alias] for alias in aliases if alias in matcher.names][:1]  # the name from `--names`, if any
+    author = None
     for part in matcher.parts:
         if (team := index.of_file(part, [*given, identity.name], identity.where, matcher.notes)) is None:
             continue
         author = index.author_of(team, identity.name)
-        team.author, author.name = author.key, [*given, author.name][0]
+        team.author = author.key
+        if given:
+            author.name = given[0]
         if team.is_shared and not team.members:
             matcher.notes.append(
                 plain(
@@ -87,8 +122,7 @@ def _team(matcher: Matcher, index: TeamIndex, identity: Identity) -> Student | N
                     "members with --teams FILE"
                 )
             )
-        ids = [[pair for pair in roster.students[key].ids if pair[0] == CANVAS] for key in team.members]
-        if identity.ids and ids and all(known and identity.ids[0] not in known for known in ids):
+        if _is_sent_by_stranger(identity, team, matcher.facts.roster):
             matcher.notes.append(
                 plain(
                     f"{identity.where} was submitted with a Canvas ID that belongs to no member of the team "
@@ -98,12 +132,28 @@ def _team(matcher: Matcher, index: TeamIndex, identity: Identity) -> Student | N
     return author
 
 
+def _is_sent_by_stranger(file: Identity, team: Team, roster: Roster) -> bool:
+    """Whether the Canvas IDs of all members of `team` are known, and the id in `file` is none of them."""
+    if not file.ids or not team.members:
+        return False
+    for key in team.members:
+        canvas_ids = [(kind, value) for kind, value in roster.students[key].ids if kind == CANVAS]
+        if not canvas_ids or file.ids[0] in canvas_ids:
+            return False
+    return True
+
+
+def _rank(taken: Taken) -> int:
+    """Ranks a tidy submission first, then one whose code had to be searched for, and a refused one last."""
+    if isinstance(taken.result, Refusal):
+        return 2
+    return 1 if taken.result.found_in else 0
+
+
 def _choose_one(author: Student, files: Sequence[Taken]) -> dict[str, Taken]:
     if all(taken.owners for taken in files) and len({taken.among for taken in files}) == 1:
         return {author.key: one_of({taken.handed_in: taken for taken in files})}
-    first, *others = sorted(
-        files, key=lambda taken: 2 if isinstance(taken.result, Refusal) else bool(taken.result.found_in)
-    )
+    first, *others = sorted(files, key=_rank)
     reason = f"there is another submission called {author.name}; only that one is graded"
     keys = {f"{author.key}{SECOND}{number}": taken for number, taken in enumerate(others, 2)}
     return {author.key: first} | {

@@ -289,9 +289,8 @@ class Matcher:
         """
         names = student.names if identity.is_file else identity.names
         words = _words_beside_number(identity, student)
-        is_hidden = identity.participant in words or (student.is_anonymous and not identity.is_file)
-        if not names or not words or is_hidden:  # Moodle may hide the names
-            return True
+        if not names or not words or _is_name_hidden(identity, student, words):
+            return True  # there are no names to compare
         words_of_names = map(_words, names)
         if identity.is_in_a_team or student.key in self._members:  # older Moodles have `Team Blue-Cid Cole_12`
             return any(own <= words for own in words_of_names)
@@ -548,6 +547,11 @@ def _preferred(students: list[Student], identity: Identity, among: Collection[st
         # A row with only a name means a student who is still called so, rather than one whom `--names` has renamed.
         students = [student for student in students if not _is_renamed(student, identity.name)] or students
     return [student for student in students if student.key in among] or students
+
+
+def _is_name_hidden(identity: Identity, student: Student, words: set[str]) -> bool:
+    """Whether Moodle's anonymous marking has put a number in place of the name. `words` are those of the file."""
+    return identity.participant in words or (student.is_anonymous and not identity.is_file)
 
 
 def _words_beside_number(identity: Identity, student: Student) -> set[str]:

@@ -11,7 +11,7 @@ Each row of that file assigns a file name, a name or an id to a student. A row c
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Collection
+from collections.abc import Collection, Mapping
 
 from labrpc.errors import UsageError
 from tester.course.submission.folders_and_archives import plain_name
@@ -33,31 +33,12 @@ def apply_names(matcher: Matcher) -> None:
     Raises:
         UsageError: the rows contradict each other.
     """
-    facts, wanted = matcher.facts, {*matcher.names.values()}
-    holders: dict[str, set[Student]] = defaultdict(set)
-    for student in facts.roster.students.values() if wanted else ():
-        of_work = (alias for work in facts.work.get(student.key, {}).values() for alias in _aliases(work))
-        for alias in (*map(alike, (*student.names, *student.files)), *(value for _, value in student.ids), *of_work):
-            holders[alias].add(student)
+    holders = _holders_by_alias(matcher.facts) if matcher.names else {}
     merges: dict[Student, Student] = {}
     for alias, name in matcher.names.items():
-        found = [student for student in holders[alias] if not student.is_team]
-        if len(found) != 1:
-            continue
-        [holder], target = found, matcher.called(name, found)
-        work = facts.work.get(holder.key, {})
-        parts = [part for part, entry in work.items() if alias in _aliases(entry)]
-        is_some = 0 < len(parts) < len(work) and owner_of(work[parts[0]].handed_in).system != "Canvas"
-        parts += [
-            part
-            for part, entry in work.items()
-            if alias == _author(entry) and matcher.names.keys().isdisjoint(_aliases(entry))
-        ]
-        if target is not holder and (holder.name in wanted or is_some or (holder.is_named and target and parts)):
-            merges[_split(facts, holder, alias, parts)] = target = target or facts.roster.enrol(name)
-        elif target is not None and target is not holder:
-            merges[holder] = target
-        matcher.rename(target or holder, name)
+        found = [student for student in holders.get(alias, ()) if not student.is_team]
+        if len(found) == 1:
+            merges |= _apply_row(matcher, alias, name, found[0])
     for source, target in merges.items():
         if target in merges:
             raise UsageError(
@@ -66,8 +47,56 @@ def apply_names(matcher: Matcher) -> None:
                     "of these names in the column `student`"
                 )
             )
-        facts.merge(source, target)
+        matcher.facts.merge(source, target)
     matcher.refresh()
+
+
+def _holders_by_alias(facts: Facts) -> dict[str, set[Student]]:
+    """Maps each text by which a row may refer to a roster entry to the entries that it fits."""
+    holders: dict[str, set[Student]] = defaultdict(set)
+    for student in facts.roster.students.values():
+        of_work = (alias for work in facts.work.get(student.key, {}).values() for alias in _aliases(work))
+        for alias in (*map(alike, (*student.names, *student.files)), *student.id_values, *of_work):
+            holders[alias].add(student)
+    return holders
+
+
+def _apply_row(matcher: Matcher, alias: str, name: str, holder: Student) -> dict[Student, Student]:
+    """Applies the row that assigns `alias`, which belongs to the entry `holder`, to the student called `name`.
+
+    Returns the merge that must follow after all rows, as {source: target}, or {} if renaming was enough.
+    """
+    facts = matcher.facts
+    target = matcher.called(name, [holder])
+    if target is holder:
+        matcher.rename(holder, name)
+        return {}
+    work = facts.work.get(holder.key, {})
+    parts = _parts_meant(work, alias, matcher.names)
+    is_name_in_use = holder.name in matcher.names.values()
+    is_between_named_students = holder.is_named and target is not None and bool(parts)
+    source = holder
+    if is_name_in_use or is_between_named_students or _covers_only_some(work, alias):
+        if target is None:
+            target = facts.roster.enrol(name)
+        source = _split(facts, holder, alias, parts)
+    matcher.rename(target or holder, name)
+    return {} if target is None else {source: target}
+
+
+def _parts_meant(work: Mapping[str, Work], alias: str, names: Mapping[str, str]) -> list[str]:
+    """Returns the parts whose file `alias` names, then those whose author it names and whose file has no row."""
+    parts = [part for part, entry in work.items() if alias in _aliases(entry)]
+    for part, entry in work.items():
+        if alias == _author(entry) and names.keys().isdisjoint(_aliases(entry)):
+            parts.append(part)
+    return parts
+
+
+def _covers_only_some(work: Mapping[str, Work], alias: str) -> bool:
+    """Whether `alias` names some files of `work`, but not all. A file from Canvas stands for its author's ID."""
+    named = [entry for entry in work.values() if alias in _aliases(entry)]
+    return 0 < len(named) < len(work) and owner_of(named[0].handed_in).system != "Canvas"
 
 
 def _split(facts: Facts, holder: Student, alias: str, parts: Collection[str]) -> Student:
@@ -78,15 +107,23 @@ def _split(facts: Facts, holder: Student, alias: str, parts: Collection[str]) ->
     """
     new = facts.roster.enrol(f"the author of {alias}")
     facts.move(holder, new, parts)
-    moved, kept = ({*map(_author, facts.work.get(student.key, {}).values())} for student in (new, holder))
-    texts = {alias} if holder.is_listed else {alias, *(moved - kept - {alike(holder.name)})}
+    texts = {alias}
+    if not holder.is_listed:
+        moved = {*map(_author, facts.work.get(new.key, {}).values())}
+        kept = {*map(_author, facts.work.get(holder.key, {}).values())}
+        texts |= moved - kept - {alike(holder.name)}
     new.ids = [pair for pair in holder.ids if pair[1] in texts]
     new.names = [name for name in holder.names if alike(name) in texts]
     new.files += [file for file in holder.files if alike(plain_name(file)) in texts]
-    holder.ids = [pair for pair in holder.ids if pair not in new.ids]
-    holder.names = [name for name in holder.names if name not in new.names]
-    holder.files = [file for file in holder.files if file not in new.files]
+    _forget(holder, new)
     return new
+
+
+def _forget(holder: Student, other: Student) -> None:
+    """Removes the ids, names and files of `other` from `holder`."""
+    holder.ids = [pair for pair in holder.ids if pair not in other.ids]
+    holder.names = [name for name in holder.names if name not in other.names]
+    holder.files = [file for file in holder.files if file not in other.files]
 
 
 def _author(work: Work) -> str:

@@ -7,12 +7,14 @@ graded like one student, or under a number while the marking is anonymous.
 from __future__ import annotations
 
 import math
+from collections.abc import Iterator
 
 from tester.course.rules.course_rules import Course
 from tester.instructor.intake.identity import owner_of
 from tester.instructor.platforms import moodle
 from tester.instructor.term.facts import Facts
 from tester.instructor.term.points import Points
+from tester.instructor.term.roster import Student
 
 __all__ = ["overspent"]
 
@@ -22,29 +24,49 @@ def overspent(facts: Facts, course: Course, points: Points) -> dict[tuple[str, s
     if not course.slip_days:
         return {}
     parts = sorted(course.parts, key=lambda part: (course.due_at(part) or math.inf, part))
-    used, people = _used(points, course), [who for who in facts.roster.students.values() if not who.is_team]
-    groups = {part: _groups(facts, points, part) for part in parts}
-    spent = {
-        (who.key, part): used[row, part]
-        for who in people
-        for part in parts
-        if ((row := groups[part].get(who.key, who.key)), part) in used
-    }
-    hidden = {who.key for who in people if who.is_anonymous}
-    most = {part: max((days for (_, of), days in spent.items() if of == part), default=0) for part in parts}
-    most_hidden = {part: max((spent.get((key, part), 0) for key in hidden), default=0) for part in parts}
-    found = {}
-    for who in people:
-        known = unknown = 0
-        for part in parts:
-            days = spent.get((who.key, part))
-            if days is None:  # the student's work may be that of another entry
-                unknown += (most if who.key in hidden else most_hidden)[part]
-                continue
-            known += days
-            if days and known + unknown > course.slip_days:
-                found[groups[part].get(who.key, who.key), part] = _IN_GROUPS if known > course.slip_days else _HIDDEN
+    used = _used(points, course)
+    people = [who for who in facts.roster.students.values() if not who.is_team]
+    spendings = [_Spending(part, people, _groups(facts, points, part), used) for part in parts]
+    found: dict[tuple[str, str], str] = {}
+    for student in people:
+        found.update(_overspent_by(student, spendings, course.slip_days))
     return found
+
+
+class _Spending:
+    """The slip days that each person has spent in one part, alone or in one of the `groups`."""
+
+    def __init__(
+        self, part: str, people: list[Student], groups: dict[str, str], used: dict[tuple[str, str], int]
+    ) -> None:
+        self.part = part
+        self._groups = groups
+        self.days = {who.key: used[self.result_of(who)] for who in people if self.result_of(who) in used}
+        """The days of each person who has a result in the part, by roster key."""
+        self.most = max(self.days.values(), default=0)
+        self.most_of_anonymous = max((self.days.get(who.key, 0) for who in people if who.is_anonymous), default=0)
+
+    def result_of(self, student: Student) -> tuple[str, str]:
+        """Returns the (roster key, part) under which the student's work is graded."""
+        return self._groups.get(student.key, student.key), self.part
+
+
+def _overspent_by(
+    student: Student, spendings: list[_Spending], slip_days: int
+) -> Iterator[tuple[tuple[str, str], str]]:
+    """Yields the entries of `overspent` for one student. `spendings` must be in the order of the due dates."""
+    certain = 0
+    possible = 0
+    for spending in spendings:
+        days = spending.days.get(student.key)
+        if days is None:
+            # The student's work may be that of another entry. An anonymous entry may be anybody, whereas a student
+            # with a name may only be one of the anonymous entries.
+            possible += spending.most if student.is_anonymous else spending.most_of_anonymous
+            continue
+        certain += days
+        if days and certain + possible > slip_days:
+            yield spending.result_of(student), _IN_GROUPS if certain > slip_days else _HIDDEN
 
 
 _IN_GROUPS = (
@@ -75,12 +97,11 @@ def _groups(facts: Facts, points: Points, part: str) -> dict[str, str]:
     A member who has a result of their own, such as points by hand, does not get the group's.
     """
     own = {key for key, score in points.scores.items() for of in score.parts if of.part == part and of.is_graded}
-    works = {key: facts.work.get(team.author, {}).get(part) for key, team in facts.roster.teams_in(part).items()}
-    return {
-        key: team.author
-        for key, team in facts.roster.teams_in(part).items()
-        if key not in own
-        and not team.is_shared
-        and (work := works[key])
-        and owner_of(work.handed_in).system == moodle.NAME
-    }
+    groups = {}
+    for key, team in facts.roster.teams_in(part).items():
+        work = facts.work.get(team.author, {}).get(part)
+        if key in own or team.is_shared or work is None:
+            continue
+        if owner_of(work.handed_in).system == moodle.NAME:
+            groups[key] = team.author
+    return groups

@@ -291,7 +291,7 @@ class _ListedTeams:
     def _stays_in_default_group(self, key: str, old: Team | None) -> bool:
         """Whether the student is known as an author of the default group's work, and is still in no group.
 
-        Moodle's worksheet gives no team to several students without a group, so it must not undo what `--teams` said.
+        If several students are in no group, Moodle's worksheet gives them no team. That must not undo what is known.
         """
         if old is None or key not in self._in_default_group:
             return False

@@ -6,6 +6,7 @@ none, keeps its stored rules. The number of runs of an earlier part never change
 
 from __future__ import annotations
 
+import datetime
 import json
 import os
 from collections.abc import Collection, Mapping
@@ -83,31 +84,64 @@ def with_todays_rules(
     stored = stored_course(store)
     whole = graded.with_parts_of(stored.as_json())
     named = () if path is None else load_course(path).parts
-    parts = [part for part in stored.parts if part in governed and part not in graded.parts and part in graded_parts()]
+    parts = _earlier_parts(stored, graded, governed)
     if path is None or not parts:
         return whole, []
     today = load_course(path, parts=parts).as_begun(stored.as_json())
     rules = {rule.test: rule for rule in today.tests}
-    tests = tuple(replace(rules.get(rule.test, rule), runs=rule.runs, all_runs=rule.all_runs) for rule in whole.tests)
+    tests = _tests_with_stored_runs(whole, rules)
+
     # A course may change the date at the top of its file for each assignment. That must not move earlier due dates.
-    common = [part for part in governed if {**today.due, **graded.due}.get(part) == today.common_due]
-    is_one = len({stored.due.get(part) for part in common}) == 1
-    is_moved = is_one and {*named, *graded.parts} <= {*stored.parts}
-    due = {**whole.due, **{part: at for part, at in today.due.items() if part not in common or is_moved}}
-    warnings = [
-        f"{part} was already graded, so it keeps its due date, {due[part]}; to change that date, set `due` under "
-        f"[part.{part}] in {path}"
-        for part in parts
-        if is_one and part in due and due[part] != today.due.get(part, due[part])
-    ]
+    # So that date moves only if its parts have always shared one date, and no new part has come with the change.
+    common = _parts_with_common_date(governed, today, graded)
+    had_one_date = len({stored.due.get(part) for part in common}) == 1
+    has_new_part = not {*named, *graded.parts} <= {*stored.parts}
+    fixed = common if has_new_part or not had_one_date else []
+    due = {**whole.due, **{part: at for part, at in today.due.items() if part not in fixed}}
+
+    warnings = _about_kept_dates(parts, due, today, path) if had_one_date else []
     warnings += (
         f"{part} has a new scoring policy, but was graded with fewer runs than {path} now asks for; grade {part} again"
         for part in _parts_with_too_few_runs(store, whole, rules)
     )
     late = {**whole.late_before, **dict.fromkeys(parts, today.late)}
-    slip_days = whole.slip_days if today.slip_days is None and {*whole.parts} - {*governed} else today.slip_days
+    slip_days = _slip_days(whole, today, governed)
     zone = today.timezone or whole.timezone
     return replace(whole, tests=tests, due=due, late_before=late, slip_days=slip_days, timezone=zone), warnings
+
+
+def _earlier_parts(stored: Course, graded: Course, governed: Collection[str]) -> list[str]:
+    """Returns the `governed` parts that were graded earlier, are not being graded now, and still have tests."""
+    return [part for part in stored.parts if part in governed and part not in graded.parts and part in graded_parts()]
+
+
+def _tests_with_stored_runs(whole: Course, today: Mapping[str, TestRule]) -> tuple[TestRule, ...]:
+    return tuple(replace(today.get(rule.test, rule), runs=rule.runs, all_runs=rule.all_runs) for rule in whole.tests)
+
+
+def _parts_with_common_date(governed: Collection[str], today: Course, graded: Course) -> list[str]:
+    """Returns the `governed` parts that are due on the date at the top of the course file."""
+    due = {**today.due, **graded.due}
+    return [part for part in governed if due.get(part) == today.common_due]
+
+
+def _about_kept_dates(
+    parts: Collection[str], due: Mapping[str, datetime.datetime], today: Course, path: Path
+) -> list[str]:
+    """Returns a warning for each of `parts` whose date in `due` is not the one that the course file gives today."""
+    return [
+        f"{part} was already graded, so it keeps its due date, {due[part]}; to change that date, set `due` under "
+        f"[part.{part}] in {path}"
+        for part in parts
+        if part in due and part in today.due and due[part] != today.due[part]
+    ]
+
+
+def _slip_days(whole: Course, today: Course, governed: Collection[str]) -> int | None:
+    """Returns the term's slip days. A file that gives none removes them only if it governs all parts."""
+    if today.slip_days is None and {*whole.parts} - {*governed}:
+        return whole.slip_days
+    return today.slip_days
 
 
 def record_policies(store: Store, graded: Course) -> None:
