@@ -29,6 +29,7 @@ from tester.instructor.lists.spreadsheet import SheetRow, Table, read_tables
 from tester.instructor.term.facts import Exceptions, Facts
 from tester.instructor.term.matching import Matcher, near
 from tester.instructor.term.old_teams import names_of_copies
+from tester.instructor.term.roster import Roster, Team
 from tester.parts import PARTS
 
 __all__ = ["apply_exceptions", "read_exceptions"]
@@ -146,31 +147,44 @@ class _Names:
         self._matcher = Matcher(facts, [part])
         self._keys: dict[tuple[str, str], list[str]] = defaultdict(list)
         """Maps (kind of name, text) to roster keys."""
-        keys, students = self._keys, facts.roster.students
-        self._files = files = {
+        self._files = {
             key: works[part].handed_in for key, works in facts.work.items() if part in works and works[part].handed_in
         }
         for team in facts.roster.teams.get(part, ()):
-            file = next((files[key] for key in (team.author, *team.members) if key in files), "")
-            names = [("team", team_spelling(team.name))]
-            names += [("Canvas's team", team_spelling(team.name, is_canvas=True))] * (owner_of(file).system == "Canvas")
-            names += [("team's work", file), ("team's work", students[team.author].name)] if team.author else []
-            for name in names:
-                keys.setdefault(name, team.members if team.is_shared or not team.author else [team.author])
-        for key, file in files.items():
-            owner = alike(owner_of(file).student)
-            keys["file", file].append(key)
-            keys["owner", owner].append(key)
-            # Older Moodles have a folder for each member of a team: `Team Red-Bo Li`.
-            for dash in re.finditer("-", owner) if owner_of(file).system == "Moodle" else ():
-                keys["before a dash", owner[: dash.start()]].append(key)
-                keys["after a dash", owner[dash.end() :]].append(key)
+            self._add_team(team, facts.roster)
+        for key, file in self._files.items():
+            self._add_file(key, file)
         for key, authors in names_of_copies(facts, part).items():
             for author in authors:
-                keys["copy", team_spelling(author, is_canvas=True)].append(key)
-        for key, student in students.items():
-            if student.is_team and key in facts.shown:  # it has a row of its own, and perhaps no work in this part
-                keys["row", alike(student.name)].append(key)
+                self._keys["copy", team_spelling(author, is_canvas=True)].append(key)
+        self._add_rows_of_teams(facts)
+
+    def _add_team(self, team: Team, roster: Roster) -> None:
+        file = next((self._files[key] for key in (team.author, *team.members) if key in self._files), "")
+        names = [("team", team_spelling(team.name))]
+        if owner_of(file).system == "Canvas":
+            names.append(("Canvas's team", team_spelling(team.name, is_canvas=True)))
+        if team.author:
+            names += [("team's work", file), ("team's work", roster.students[team.author].name)]
+        has_own_row = bool(team.author) and not team.is_shared
+        for name in names:
+            self._keys.setdefault(name, [team.author] if has_own_row else team.members)
+
+    def _add_file(self, key: str, file: str) -> None:
+        owner = alike(owner_of(file).student)
+        self._keys["file", file].append(key)
+        self._keys["owner", owner].append(key)
+        if owner_of(file).system == "Moodle":
+            # Older Moodles have a folder for each member of a team: `Team Red-Bo Li`.
+            for dash in re.finditer("-", owner):
+                self._keys["before a dash", owner[: dash.start()]].append(key)
+                self._keys["after a dash", owner[dash.end() :]].append(key)
+
+    def _add_rows_of_teams(self, facts: Facts) -> None:
+        """Adds the teams that have a row of their own in the results, even if they have no work in this part."""
+        for key, student in facts.roster.students.items():
+            if student.is_team and key in facts.shown:
+                self._keys["row", alike(student.name)].append(key)
 
     def meant_by(self, row: SheetRow) -> list[str]:
         """Returns the roster keys of the students that `row` refers to, or [] if the name is unknown.

@@ -159,11 +159,15 @@ class Facts:
             self.exceptions[target.key] = self.exceptions.pop(source.key) | self.exceptions.get(target.key, {})
         for part in self.shown.get(source.key, {}).keys() - self.shown.get(target.key, {}).keys():
             self.shown.setdefault(target.key, {})[part] = self.shown[source.key].pop(part)
+        self._replace_member(source, target)
+        self.roster.remove(source)
+
+    def _replace_member(self, source: Student, target: Student) -> None:
         for teams in self.roster.teams.values():
             for team in [team for team in teams if source.key in team.members]:
                 team.members.remove(source.key)
-                team.members += [target.key] * all(target.key not in other.members for other in teams)
-        self.roster.remove(source)
+                if all(target.key not in other.members for other in teams):  # a student has one team in a part
+                    team.members.append(target.key)
 
     def counted(self) -> dict[str, dict[str, Work]]:
         """Returns the work that counts for each student, by roster key and then by part.

@@ -84,20 +84,32 @@ class Repairs:
         marks = self._facts.replaced.get(key, {}).pop(part, [])
         if old is None or isinstance(new, Refusal):
             return new
-        is_by_hand = not taken.owners and bool(owner_of(old.handed_in).system)
-        is_by_hand |= not taken.among and (self._is_single or not taken.owners)
-        if _fingerprint(old) == _fingerprint(new):
-            is_repair = bool(marks)
-        else:
-            is_repair = is_by_hand or isinstance(old, Refusal) or self._earns_nothing(old, part)
-            marks = [mark for mark in (*marks, _fingerprint(old)) if mark != _fingerprint(new)]
-        if is_repair:
-            self._facts.replaced.setdefault(key, {})[part] = marks
-        if is_by_hand and not taken.owners and owner_of(old.handed_in).system:
+        is_by_hand = self._is_by_hand(taken, old)
+        marks = self._replaced_uploads(old, new, part, marks, is_by_hand=is_by_hand)
+        if _lacks_system_name(taken, old):
             new = replace(new, handed_in=old.handed_in)
-        if is_repair and is_by_hand and not is_timed:
-            new = replace(new, arrival=old.arrival, days_late=old.days_late)
+        if marks:  # it is a repair
+            self._facts.replaced.setdefault(key, {})[part] = marks
+            if is_by_hand and not is_timed:
+                new = replace(new, arrival=old.arrival, days_late=old.days_late)
         return new
+
+    def _is_by_hand(self, taken: Taken, old: Work) -> bool:
+        """Whether the instructor has supplied `taken` in place of `old`, as opposed to downloading it."""
+        if _lacks_system_name(taken, old):
+            return True
+        return not taken.among and (self._is_single or not taken.owners)
+
+    def _replaced_uploads(self, old: Work, new: Work, part: str, marks: list[str], *, is_by_hand: bool) -> list[str]:
+        """Returns the fingerprints of the uploads that `new` repairs, or [] if `new` is no repair.
+
+        `marks` are the fingerprints of the uploads that `old` has repaired.
+        """
+        if _fingerprint(old) == _fingerprint(new):
+            return marks
+        if is_by_hand or isinstance(old, Refusal) or self._earns_nothing(old, part):
+            return [mark for mark in (*marks, _fingerprint(old)) if mark != _fingerprint(new)]
+        return []
 
     def _was_replaced(self, key: str, part: str, work: Work) -> bool:
         marks: Mapping[str, list[str]] = self._facts.replaced.get(key, {})
@@ -105,6 +117,11 @@ class Repairs:
         if isinstance(work, Submission) and work.found_in:  # earlier releases refused untidy work
             unhashed = [work.content, f"refused {work.handed_in}"]
         return any(mark in marks.get(part, ()) for mark in (_fingerprint(work), *unhashed))
+
+
+def _lacks_system_name(taken: Taken, old: Work) -> bool:
+    """Whether a course system has named the file of `old`, but not that of its replacement `taken`."""
+    return not taken.owners and bool(owner_of(old.handed_in).system)
 
 
 def _fingerprint(work: Work) -> str:

@@ -78,10 +78,7 @@ class TeamIndex:
             return team
         for other in sorted(self._roster.teams, key=lambda p: (p < part, p), reverse=True):
             earlier = self._names[other].of_file(names, file)
-            members = [] if earlier is None else [self._roster.students[key] for key in earlier.members]
-            if earlier is not None and moodle.is_default_group(earlier.name):
-                continue  # other students may be without a group now
-            if earlier is None or any(earlier.is_called(name, file) for member in members for name in member.names):
+            if earlier is None or not self._carries_over(earlier, file):
                 continue
             team = self.named(part, earlier.name)
             if earlier.is_shared:
@@ -93,6 +90,14 @@ class TeamIndex:
                 )
             return team
         return None
+
+    def _carries_over(self, team: Team, file: str) -> bool:
+        """Whether `file`, which is named like another part's `team`, can be taken for the work of that team."""
+        members = [self._roster.students[key] for key in team.members]
+        if moodle.is_default_group(team.name):
+            return False  # other students may be without a group now
+        # If the team is named after a member, the file may be that member's own work.
+        return not any(team.is_called(name, file) for member in members for name in member.names)
 
     def author_of(self, team: Team, name: str, entry: Student | None = None) -> Student:
         """Returns the roster entry that holds the work of `team`. Teams of the same name share one entry across parts.
