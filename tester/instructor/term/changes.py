@@ -53,31 +53,45 @@ def changes(facts: Facts, points: Points, graded: Collection[str]) -> list[str]:
 
     `graded` holds the parts that this command grades. A student's first points in such a part are not a change.
     """
-    before, facts.shown, messages, titles = facts.shown, {}, [], facts.roster.titles()
-    for key, score in points.scores.items():
-        for part in score.parts:
-            old = before.get(key, {}).get(part.part)
-            is_counted = part.is_graded and part.part not in points.refused.get(key, {})
-            if is_counted and (new := old if part.unresolved else Shown(score.original, part.total, _causes(part))):
-                facts.shown.setdefault(key, {})[part.part] = new
+    titles = facts.roster.titles()
+    before = facts.shown
+    facts.shown = _now_shown(points, before)
+    messages = []
     for key in dict.fromkeys((*before, *facts.shown)):
         olds, news = before.get(key, {}), facts.shown.get(key, {})
-        for name in sorted(olds.keys() | news.keys() - {*graded}):
-            old, new = olds.get(name), news.get(name)
+        for part in sorted(olds.keys() | (news.keys() - {*graded})):
+            old, new = olds.get(part), news.get(part)
             if old and new and old.points == new.points:
                 continue
-            student = titles.get(key) or (new or olds[name]).name
-            gone = (
-                "the submission is refused" if name in points.refused.get(key, {}) else "no submission counts any more"
-            )
+            student = titles.get(key) or (new or olds[part]).name
+            change = _change(old, new, is_refused=part in points.refused.get(key, {}))
             messages.append(
-                plain(
-                    f"{student}, {name}: now {shown(new.points) if new else 'no'} points instead of "
-                    f"{shown(old.points) if old else 'none'} ({_why(old, new) if new else gone}); "
-                    "if you have already uploaded this student's grade, correct it"
-                )
+                plain(f"{student}, {part}: {change}; if you have already uploaded this student's grade, correct it")
             )
     return messages
+
+
+def _now_shown(points: Points, before: dict[str, dict[str, Shown]]) -> dict[str, dict[str, Shown]]:
+    """Returns the new `Facts.shown`. A part whose points are not yet final keeps its entry from `before`."""
+    found: dict[str, dict[str, Shown]] = {}
+    for key, score in points.scores.items():
+        for part in score.parts:
+            if not part.is_graded or part.part in points.refused.get(key, {}):
+                continue
+            if not part.unresolved:
+                found.setdefault(key, {})[part.part] = Shown(score.original, part.total, _causes(part))
+            elif old := before.get(key, {}).get(part.part):
+                found.setdefault(key, {})[part.part] = old
+    return found
+
+
+def _change(old: Shown | None, new: Shown | None, *, is_refused: bool) -> str:
+    """Describes the new and the old points of a part, and the cause of the change."""
+    old_points = shown(old.points) if old else "none"
+    if new is not None:
+        return f"now {shown(new.points)} points instead of {old_points} ({_why(old, new)})"
+    why = "the submission is refused" if is_refused else "no submission counts any more"
+    return f"now no points instead of {old_points} ({why})"
 
 
 def days_that_stay(facts: Facts, before: Course, now: Course) -> list[str]:

@@ -206,33 +206,54 @@ class _Names:
 
 
 def _with_line(before: Allowance, row: SheetRow, part: str, course: Course, stored: Allowance) -> Allowance:
+    """Adds what `row` grants to the allowance `before` from earlier rows. `stored` is from the previous command."""
     extension, until = extension_in(row, [part], course, is_known=lambda at: at == stored.until or stored.extension > 0)
-    points, is_extended_twice = _points(row, "points"), (extension or until) and (before.extension or before.until)
-    adjustment, reason = _points(row, "adjustment"), plain(row.first(_REASON))
-    is_by_hand = points is not None or adjustment is not None
-    if is_by_hand and not reason:
-        raise UsageError(
-            f"{row.where}: points that you set by hand need a reason; fill in the column `reason`, which the student "
-            "will see"
-        )
-    if points is not None and not 0 <= points <= course.points_of(part):
-        raise UsageError(
-            f"{row.where}: the column `points` contains {shown(points)}, expected 0 to "
-            f"{shown(course.points_of(part))} (the maximum for {part}); to add or deduct points, use the column "
-            "`adjustment`"
-        )
-    if is_extended_twice or (points is not None and before.points is not None):
-        what = "an extension" if is_extended_twice else "points"
-        raise UsageError(
-            f"{row.where}: an earlier line already gives {name_in(row)} {what} for {part}; keep only one of the two "
-            "lines"
-        )
+    points = _points(row, "points")
+    adjustment = _points(row, "adjustment")
+    reasons = before.reasons
+    if points is not None or adjustment is not None:
+        reasons = (*reasons, _reason_in(row))
+    if points is not None:
+        _check_range(row, points, part, course)
+    _check_granted_once(row, part, before, Allowance(extension=extension, until=until, points=points))
     return Allowance(
         extension=extension or before.extension,
         until=until or before.until,
         points=before.points if points is None else points,
         adjustment=before.adjustment + (adjustment or 0),
-        reasons=(*before.reasons, reason) if is_by_hand else before.reasons,
+        reasons=reasons,
+    )
+
+
+def _reason_in(row: SheetRow) -> str:
+    reason = plain(row.first(_REASON))
+    if not reason:
+        raise UsageError(
+            f"{row.where}: points that you set by hand need a reason; fill in the column `reason`, which the student "
+            "will see"
+        )
+    return reason
+
+
+def _check_range(row: SheetRow, points: Decimal, part: str, course: Course) -> None:
+    if not 0 <= points <= course.points_of(part):
+        raise UsageError(
+            f"{row.where}: the column `points` contains {shown(points)}, expected 0 to "
+            f"{shown(course.points_of(part))} (the maximum for {part}); to add or deduct points, use the column "
+            "`adjustment`"
+        )
+
+
+def _check_granted_once(row: SheetRow, part: str, before: Allowance, new: Allowance) -> None:
+    """Raises `UsageError` if both allowances give an extension, or both set the points. Only adjustments add up."""
+    if (new.extension or new.until) and (before.extension or before.until):
+        what = "an extension"
+    elif new.points is not None and before.points is not None:
+        what = "points"
+    else:
+        return
+    raise UsageError(
+        f"{row.where}: an earlier line already gives {name_in(row)} {what} for {part}; keep only one of the two lines"
     )
 
 
