@@ -72,12 +72,8 @@ class CheckedTerm:
             "class_list": listed and system.gradebook(of),
             "only": only,
         }
-        download = {}
-        for it in files:
-            time = (it.at, 0) if kind in ("export", "times") else (None, of.delay(it))
-            rows = [each.number for each in of.authors[it.author]] if self.kind == "Gradescope" else [it.author]
-            download |= dict.fromkeys(rows, Work(it.number, it.points, *time, due_then=model.due[part]))
-        people = [it for it in of.people.values() if is_export or teams or listed or it.number in download]
+        download = self._plain_download(of, files, has_times=kind in ("export", "times"))
+        people = self._mentioned(of, download, is_class_listed=is_export or teams or listed)
         named = [system.file(of, it) for it in files]
         self._note(f"grade {part}: {[(it.name, str(it.points)) for it in named]} {options}")
         said = self._run(
@@ -86,15 +82,35 @@ class CheckedTerm:
         knows_teams = teams or (is_export and self.kind in ("Moodle", "GitHub"))
         if knows_teams:
             self._set_teams(of)
-        model.shared |= {(team, part) for team in of.teams.values() if teams}
+        if teams:
+            model.shared |= {(team, part) for team in of.teams.values()}
         model.grade(part, download, only=only)
-        if not knows_teams and any(row in TEAMS and (row, part) not in model.shared for row in download):
+        if not knows_teams and self._has_unshared_team(download, part):
             self.upload(of, teams=True, after_grading=True)  # only this tells the tester that these are teams
             return
         self._compare_tables()
         self._compare_changes(said, part)
+        self._compare_missing(said, part)
+
+    def _plain_download(self, of: Assignment, files: Sequence[Sent], *, has_times: bool) -> dict[Row, Work]:
+        """Returns `files` as the model takes them. Gradescope gives each member of a team a copy."""
+        download: dict[Row, Work] = {}
+        for it in files:
+            time = (it.at, 0) if has_times else (None, of.delay(it))
+            rows = [each.number for each in of.authors[it.author]] if self.kind == "Gradescope" else [it.author]
+            download |= dict.fromkeys(rows, Work(it.number, it.points, *time, due_then=self.model.due[of.part]))
+        return download
+
+    def _mentioned(self, of: Assignment, download: dict[Row, Work], *, is_class_listed: bool) -> list[Person]:
+        return [it for it in of.people.values() if is_class_listed or it.number in download]
+
+    def _has_unshared_team(self, download: dict[Row, Work], part: str) -> bool:
+        return any(row in TEAMS and (row, part) not in self.model.shared for row in download)
+
+    def _compare_missing(self, said: Iterable[str], part: str) -> None:
         names = [name for it in said if it.startswith("no submission for") for name in it.split(": ")[1].split("; ")]
-        compare("missing", {*map(self._titles.get, names)}, self.seen.keys() - model.upload(part, self.seen).keys())
+        without_points = self.seen.keys() - self.model.upload(part, self.seen).keys()
+        compare("missing", {*map(self._titles.get, names)}, without_points)
 
     def repair(self, row: Row, part: str, number: int, points: Decimal) -> None:
         """Grades a folder with the name of the student or the team alone, without any list."""
@@ -124,29 +140,20 @@ class CheckedTerm:
         if teams:
             self._set_teams(of)
         withheld = self.model.overspent(self.seen) if self.kind == "Moodle" else set()
-        points, column = self.model.upload(of.part, of.people, withheld), filled.lines[0].index(system.id_column)
-        ungraded = {it.number for it in people if self.kind == "Moodle" and of.work_of(it)} - points.keys()
-        people = [it for it in people if it.number not in ungraded]  # Moodle shows their work, so they get no 0
+        points = self.model.upload(of.part, of.people, withheld)
+        people = self._without_ungraded(of, points)
         self._compare_tables()
-        titles = {row: title for title, row in self._titles.items()}
-        written = {it[column]: Decimal(it[-1]) for it in filled.lines[1:] if it[column] and it[-1]}
-        if not has_reports:
+        written = self._written_grades(filled)
+        if has_reports:
+            for each in people:
+                grade = self._due_grade(each, of.part, points, zero=zero)
+                if grade is not None:
+                    real = written.pop(system.id_of(each), None)
+                    self._compare_cell(of, each, filled, real, grade, is_uploaded=is_uploaded)
+        else:
             self._compare_own_list(of, book, filled, points, zero=zero, is_saved=is_uploaded)
-        for each in people if has_reports else ():
-            cell, grade = self.cells[each.number, of.part], points.get(each.number, Decimal(0) if zero else None)
-            if grade is None or (each.number not in points and cell.grade):  # 0 goes only into an empty cell
-                continue
-            real, attempt = written.pop(system.id_of(each), None), self.kind == "Moodle" and of.work_of(each)
-            grade = min(grade, FULL) if self.kind == "Moodle" else grade
-            must_write = cell.must_write(grade, attempt and attempt.at)
-            if self.kind == "Canvas":  # a repeated grade does no harm there
-                must_write = not cell.is_by_hand or cell.grade == grade
-            check_row(filled, titles[each.number], real, grade, must_write)
-            if real is not None:
-                cell.write(real, attempt and attempt.at, is_uploaded=is_uploaded)
-        compare(
-            "missing", [*map(self._titles.get, filled.missing)], [it.number for it in people if it.number not in points]
-        )
+        missing = [it.number for it in people if it.number not in points]
+        compare("missing", [*map(self._titles.get, filled.missing)], missing)
         if has_reports:
             compare("upload for others", written, {})
             self._compare_reports(of, filled, points, withheld)
@@ -154,6 +161,41 @@ class CheckedTerm:
             self._shown = self.model.points()
         else:
             self._compare_changes(filled.notes, "")
+
+    def _without_ungraded(self, of: Assignment, points: dict[int, Decimal | None]) -> list[Person]:
+        """Returns the class without those whose work is not graded yet. Moodle shows that work, so they get no 0."""
+        if self.kind != "Moodle":
+            return [*of.people.values()]
+        return [it for it in of.people.values() if it.number in points or not of.work_of(it)]
+
+    def _written_grades(self, filled: Filled) -> dict[str, Decimal]:
+        column = filled.lines[0].index(self.system.id_column)
+        return {it[column]: Decimal(it[-1]) for it in filled.lines[1:] if it[column] and it[-1]}
+
+    def _due_grade(self, person: Person, part: str, points: dict[int, Decimal | None], *, zero: bool) -> Decimal | None:
+        """Returns the grade that `person` should get, or None if an upload must not have one."""
+        cell = self.cells[person.number, part]
+        if person.number in points:
+            return points[person.number]
+        return Decimal(0) if zero and not cell.grade else None  # 0 goes only into an empty cell
+
+    def _compare_cell(
+        self, of: Assignment, person: Person, filled: Filled, real: Decimal | None, grade: Decimal, *, is_uploaded: bool
+    ) -> None:
+        """Checks the grade `real` that an upload has for a `person` who should get `grade`, and enters it."""
+        cell = self.cells[person.number, of.part]
+        attempt = self.kind == "Moodle" and of.work_of(person)
+        if self.kind == "Moodle":
+            grade = min(grade, FULL)
+        must_write = cell.must_write(grade, attempt and attempt.at)
+        if self.kind == "Canvas":  # a repeated grade does no harm there
+            must_write = not cell.is_by_hand or cell.grade == grade
+        check_row(filled, self._title_of(person.number), real, grade, must_write)
+        if real is not None:
+            cell.write(real, attempt and attempt.at, is_uploaded=is_uploaded)
+
+    def _title_of(self, wanted: Row) -> str:
+        return {row: title for title, row in self._titles.items()}[wanted]
 
     def _compare_own_list(
         self,
@@ -188,34 +230,49 @@ class CheckedTerm:
     def _compare_reports(
         self, of: Assignment, filled: Filled, points: dict[int, Decimal | None], withheld: set[tuple[Row, str]]
     ) -> None:
-        """Each author gets a report on this part alone. A team's report has no exception that a member lacks."""
-        model, part, pages = self.model, of.part, {}
+        """Each author gets a report on this part alone."""
+        model, part = self.model, of.part
+        pages = self._read_reports(filled, part)
+        newer = "".join(text for text in filled.earlier if "newer work" in text)
+        for number, grade in points.items():
+            team = model.teams.get((number, part), "")
+            author = number if (number, part) in model.work else team
+            is_withheld = bool(withheld & {(number, part), (team, part)})
+            if (author, part) not in model.work or is_withheld or self._title_of(number) in newer:
+                continue
+            compare(f"the report for {number} exists", author in pages, True)
+            page = pages[author]
+            if author == number:
+                compare(f"the report of {number}", page["total"] and Decimal(page["total"]), grade)
+            elif page["total"] is not None:
+                self._compare_team_report(page, team, number, part, grade)
+
+    def _read_reports(self, filled: Filled, part: str) -> dict[Row, dict]:
+        """Returns each author's report, and checks that it has the author's title and is about `part` alone."""
+        pages = {}
         for name, report in filled.reports.items():
             page = json.loads(zipfile.ZipFile(io.BytesIO(report)).read("report.html"))
             who, number, *_ = name.replace("_LATE", "").split("_")
             author = self._titles.get(who.replace(" ", "-")) if who.startswith("team") else int(number) % 10_000
             compare(f"the report {name}", (self._titles[page["title"]], page["parts"]), (author, [part]))
             pages[author] = page
-        newer = "".join(text for text in filled.earlier if "newer work" in text)
-        titles = {row: title for title, row in self._titles.items()}
-        for number, grade in points.items():
-            team = model.teams.get((number, part), "")
-            author = number if (number, part) in model.work else team
-            if (author, part) not in model.work or withheld & {(number, part), (team, part)} or titles[number] in newer:
-                continue
-            compare(f"the report for {number} exists", author in pages, True)
-            page, row = pages[author], team if author == team and (team, part) not in model.shared else number
-            if author == number:
-                compare(f"the report of {number}", page["total"] and Decimal(page["total"]), grade)
-            elif page["total"] is not None:
-                adjustments = {Decimal(page["adjustment"]), 0, sum(model.values(row, part, "adjustment"))}
-                compare(f"the report of {team} has another member's adjustment", len(adjustments - {0}) > 1, False)
-                has_own = {"adjustment": model.values(row, part, "adjustment")}
-                has_own["is_extended"] = model.values(row, part, "days") + model.values(row, part, "until")
-                for key in (key for key in has_own if page[key] and Decimal(page[key])):
-                    compare(f"the report of {team}: {key} holds for {number}", bool(has_own[key]), True)
-                if not model.slip_days and not any(it.part == part and it.who != team for it in model.lines):
-                    compare(f"the report of {team}", Decimal(page["total"]), grade)
+        return pages
+
+    def _compare_team_report(self, page: dict, team: str, member: int, part: str, grade: Decimal | None) -> None:
+        """A team's report has no exception that a member lacks."""
+        model = self.model
+        row = member if (team, part) in model.shared else team
+        adjustments = {Decimal(page["adjustment"]), 0, sum(model.values(row, part, "adjustment"))}
+        compare(f"the report of {team} has another member's adjustment", len(adjustments - {0}) > 1, False)
+        has_own = {
+            "adjustment": model.values(row, part, "adjustment"),
+            "is_extended": model.values(row, part, "days") + model.values(row, part, "until"),
+        }
+        for key, values in has_own.items():
+            if page[key] and Decimal(page[key]):
+                compare(f"the report of {team}: {key} holds for {member}", bool(values), True)
+        if not model.slip_days and not any(it.part == part and it.who != team for it in model.lines):
+            compare(f"the report of {team}", Decimal(page["total"]), grade)
 
     def _set_teams(self, of: Assignment) -> None:
         """A list replaces the teams and the students that it names."""

@@ -17,6 +17,7 @@ from decimal import ROUND_HALF_UP, Decimal
 from pathlib import Path
 from tempfile import TemporaryDirectory
 
+from tester.instructor.results.gradebook import Filled
 from tests.harness.tester.instructor.term.checked_term import check_row, compare
 from tests.harness.tester.instructor.term.course_systems import table, time_of
 from tests.harness.tester.instructor.term.plain_gradebook import PlainCell
@@ -69,6 +70,18 @@ class Part:
     def number(self, person: str) -> int:
         return int(self.name, 16) * 100 + PEOPLE.index(person)
 
+    def shown_name(self, person: str) -> str:
+        return f"Participant {self.number(person)}" if self.is_anonymous else person
+
+    def attempt_of(self, person: str) -> tuple[str, int] | None:
+        """Returns the status and the time of the person's latest attempt."""
+        latest = self.attempts.get(self.author(person))
+        return (latest.status, latest.at) if latest else None
+
+    def is_reopened(self, person: str) -> bool:
+        latest = self.attempts.get(self.author(person))
+        return latest is not None and latest.status == "Reopened"
+
     def folder(self, author: str) -> str:
         if self.groups:
             return f"{author}{'' if author == DEFAULT else f'_{len(author)}'}_assignsubmission_file"
@@ -87,16 +100,20 @@ class Part:
             attempt, status, at = self.attempts.get(self.author(person)), "No submission - ", "-"
             if attempt:
                 days, hours = divmod(self.delay(person) // 60, 24)
-                status = f"{attempt.status} - " + f"{days} days {hours} hours late - " * bool(self.delay(person))
+                status = f"{attempt.status} - "
+                if self.delay(person):
+                    status += f"{days} days {hours} hours late - "
                 at = shown(attempt.at)
             if person in self.extensions:
                 status += f"Extension granted until: {shown(self.extensions[person])} - "
             who = [] if self.is_anonymous else [person, f"{person.split()[0].lower()}@example.edu"]
-            group = [self.author(person)] * bool(self.groups)
+            group = [self.author(person)] if self.groups else []
             due = shown(self.overrides.get(person, DUE[self.name]))
             grade = "" if (number := self.cells[person].grade) is None else f"{number:.2f}"
             lines.append((f"Participant {self.number(person)}", *who, status, *group, due, grade, at, "-"))
-        head = "Full name,Email address," * (not self.is_anonymous) + "Status," + "Group," * bool(self.groups)
+        head = "Status," if self.is_anonymous else "Full name,Email address,Status,"
+        if self.groups:
+            head += "Group,"
         return table(f"Identifier,{head}Due date,Grade,Last modified (submission),Last modified (grade)", lines)
 
 
@@ -195,24 +212,34 @@ class MoodleTerm:
         is_uploaded = self.random.random() < 0.7
         self.note(f"{is_uploaded=}")
         for person in PEOPLE:
-            real, plain = grades.get(part.number(person)), self.points(part, person)
-            cell, latest = part.cells[person], part.attempts.get(part.author(person))
-            attempt, is_reopened = latest and (latest.status, latest.at), bool(latest and latest.status == "Reopened")
-            name = f"Participant {part.number(person)}" if part.is_anonymous else person
-            if real is None and plain is not None and self.may_be_overspent(part, person):
-                said = (*filled.left_out, *filled.earlier)
-                compare("upload: a reason is given", any("slip days" in why or name in why for why in said), True)
-            elif plain is None:
-                compare(f"upload of {person}", real, None)
-            else:
-                check_row(filled, name, real, plain, cell.must_write(plain, attempt, is_reopened=is_reopened))
+            real = grades.get(part.number(person))
+            self.check_grade(part, person, filled, real)
             if real is not None:
-                is_warned = any("as used" in text and name in text for text in filled.earlier)
-                compare("upload: a used attempt is named", is_reopened and cell.grade is None and not is_warned, False)
-                cell.write(real, attempt, is_uploaded=is_uploaded)
-        graded = {part.author(person) for person in PEOPLE if part.number(person) in grades}
-        for author in sorted(graded & part.attempts.keys()) if is_uploaded and part.reopens else ():
-            self.open_attempt(part, author)
+                self.check_used_attempt(part, person, filled)
+                part.cells[person].write(real, part.attempt_of(person), is_uploaded=is_uploaded)
+        if is_uploaded and part.reopens:
+            graded = {part.author(person) for person in PEOPLE if part.number(person) in grades}
+            for author in sorted(graded & part.attempts.keys()):
+                self.open_attempt(part, author)
+
+    def check_grade(self, part: Part, person: str, filled: Filled, real: Decimal | None) -> None:
+        plain = self.points(part, person)
+        name = part.shown_name(person)
+        if plain is None:
+            compare(f"upload of {person}", real, None)
+        elif real is None and self.may_be_overspent(part, person):
+            said = (*filled.left_out, *filled.earlier)
+            compare("upload: a reason is given", any("slip days" in why or name in why for why in said), True)
+        else:
+            cell = part.cells[person]
+            must_write = cell.must_write(plain, part.attempt_of(person), is_reopened=part.is_reopened(person))
+            check_row(filled, name, real, plain, must_write)
+
+    def check_used_attempt(self, part: Part, person: str, filled: Filled) -> None:
+        """A first grade uses up a reopened attempt, so the command must warn of it."""
+        uses_attempt = part.is_reopened(person) and part.cells[person].grade is None
+        is_warned = any("as used" in text and part.shown_name(person) in text for text in filled.earlier)
+        compare("upload: a used attempt is named", uses_attempt and not is_warned, False)
 
     def work(self, part: Part, person: str) -> Graded | None:
         return None if part.is_shared_by_strangers(person) else part.graded.get(part.author(person))
