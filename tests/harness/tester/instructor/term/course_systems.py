@@ -136,12 +136,16 @@ class Moodle(Folders):
             sent = of.work_of(it)
             days, hours, minutes = of.delay(sent) // DAY, *divmod(of.delay(sent) % DAY, 60)
             late = f"{days} days {hours} hours" if days else f"{hours} hours {minutes} mins"
-            status = "Submitted for grading" + f" - {late} late" * bool(of.delay(sent)) if sent else "No submission"
+            status = "Submitted for grading" if sent else "No submission"
+            if sent and of.delay(sent):
+                status += f" - {late} late"
             at = f"{time_of(sent.at):%A, %d %B %Y, %I:%M %p}" if sent and kind == "export" else "-"
-            group = [of.teams.get(it.number, "")] * bool(of.teams)
+            group = [of.teams.get(it.number, "")] if of.teams else []
             who = f"Participant {self.participant(of, it.number)}", it.name, it.address
             lines.append((*who, status, *group, at, "-", ""))
-        head = "Identifier,Full name,Email address,Status," + "Group," * bool(of.teams)
+        head = "Identifier,Full name,Email address,Status,"
+        if of.teams:
+            head += "Group,"
         return table(f"{head}Last modified (submission),Last modified (grade),Grade", lines)
 
     def gradebook(self, of: Assignment) -> str:
@@ -159,7 +163,8 @@ class Canvas(Folders):
 
     def file_name(self, of: Assignment, sent: Sent, sender: Person, team: str) -> str:
         name = (team.replace("-", "") or sender.last + sender.first).lower()
-        return f"{name}_{'LATE_' * bool(of.delay(sent))}{sender.number}_{9000 + sent.number}_work.zip"
+        late = "LATE_" if of.delay(sent) else ""
+        return f"{name}_{late}{sender.number}_{9000 + sent.number}_work.zip"
 
     def late_list(self, of: Assignment, kind: str, files: Sequence[Sent]) -> str:
         if kind != "export":
@@ -235,9 +240,12 @@ class GitHub(Folders):
         lines = []
         for it in of.people.values():
             work = (self.file(of, sent).name, time_of(sent.at)) if (sent := of.work_of(it)) else ("", "")
-            lines.append((self.id_of(it), it.address, *work, *[of.teams.get(it.number, "")] * bool(of.teams)))
+            group = [of.teams.get(it.number, "")] if of.teams else []
+            lines.append((self.id_of(it), it.address, *work, *group))
         head = "github_username,roster_identifier,student_repository_name,submission_timestamp"
-        return table(head + ",group_name" * bool(of.teams), lines)
+        if of.teams:
+            head += ",group_name"
+        return table(head, lines)
 
     def gradebook(self, of: Assignment) -> str:
         lines = [(it.name, self.id_of(it), it.address, "") for it in of.people.values()]

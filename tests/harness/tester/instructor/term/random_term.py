@@ -19,9 +19,20 @@ DUE = {"2A": 10 * DAY, "2B": 12 * DAY, "2C": 20 * DAY}
 """The first two are so close that a moved date can change their order."""
 NAMES = (("Wei", "Li"), ("Ann", "Ames"), ("Ann", "Li"), ("Zoë", "Boyd"), ("Cid", "Cole"), ("Dee", "Dunn"))
 STEPS = {
-    "grade": 10, "upload": 4, "hand_in": 3, "add_exception": 6, "remove_exception": 1, "enrol": 2, "change_person": 3,
-    "change_team": 1, "move_date": 3, "change_rules": 1, "move_folder": 1, "repair": 4, "upload_again": 3,
-}  # fmt: skip
+    "grade": 10,
+    "upload": 4,
+    "hand_in": 3,
+    "add_exception": 6,
+    "remove_exception": 1,
+    "enrol": 2,
+    "change_person": 3,
+    "change_team": 1,
+    "move_date": 3,
+    "change_rules": 1,
+    "move_folder": 1,
+    "repair": 4,
+    "upload_again": 3,
+}
 """The methods of `RandomTerm` that are steps, with their weights."""
 
 
@@ -91,7 +102,9 @@ class RandomTerm:
     def hand_in(self, part: str) -> None:
         sender = self.random.choice([*self.people])
         author = self.teams[part].get(sender, sender)
-        minutes = [30, 90, 750] + [0, 60, 180] * (self.system != "Moodle")  # Moodle rounds, so it has no exact limits
+        minutes = [30, 90, 750]
+        if self.system != "Moodle":  # Moodle rounds, so it has no exact limits
+            minutes += [0, 60, 180]
         at = DUE[part] + self.random.randint(-2, 4) * DAY + self.random.choice(minutes)
         points = self.random.choice([FULL, FULL, PARTIAL, PARTIAL, None])
         self.sent[part][author] = Sent(author, sender, next(self.numbers), points, at)

@@ -59,7 +59,7 @@ def test_canvas_decides_what_is_late(course, fields, total, warning):
     course.write("course.toml", RULES)
     said = [line for line in course.grade("2A", [ANN], submitted=canvas_list(**fields)) if "Canvas" in line]
     assert course.totals() == {"amesann": total}
-    assert [warning in line for line in said] == [True] * bool(warning)
+    assert [warning in line for line in said] == ([True] if warning else [])
 
 
 def test_the_steps_in_canvas_follow_the_upload(course):

@@ -267,8 +267,11 @@ def repositories(tmp_path_factory) -> Path:
         (
             ["class", "--late-by-commit"],
             "",
-            ["kvraft/k.py, raft/a.py | on time", "raft/a.py, raft/b.py | 1.5 days late: 20 % off",
-             "raft/a.py | 1 day late: 10 % off"],
+            [
+                "kvraft/k.py, raft/a.py | on time",
+                "raft/a.py, raft/b.py | 1.5 days late: 20 % off",
+                "raft/a.py | 1 day late: 10 % off",
+            ],
         ),
         (
             ["class@lab2b", "--late-by-commit"],
@@ -278,18 +281,24 @@ def repositories(tmp_path_factory) -> Path:
         (
             ["class", "--at-deadline"],
             "bob,2B,1,,,\n",
-            ["raft/a.py | on time", "raft/a.py | on time",
-             "refused: the repository has no commit from before the deadline |"],
+            [
+                "raft/a.py | on time",
+                "raft/a.py | on time",
+                "refused: the repository has no commit from before the deadline |",
+            ],
         ),
         (
             ["class", "--at-deadline"],
             "bob,2B,2,,,\ncid,2B,2026-11-21 20:00,,,\n",
-            ["raft/a.py | on time", "raft/a.py, raft/b.py | 1.5 days late, less an extension of 2 days: 0 % off",
-             "raft/a.py | 1 day late, less an extension of 1 day: 0 % off"],
+            [
+                "raft/a.py | on time",
+                "raft/a.py, raft/b.py | 1.5 days late, less an extension of 2 days: 0 % off",
+                "raft/a.py | 1 day late, less an extension of 1 day: 0 % off",
+            ],
         ),
     ],
     ids=["lateness follows the graded files", "at a tag", "at the deadline", "at each student's deadline"],
-)  # fmt: skip
+)
 def test_a_dry_run_lists_repositories(repositories, monkeypatch, arguments, lines, rows):
     monkeypatch.chdir(repositories)
     monkeypatch.setenv("COLUMNS", "200")
