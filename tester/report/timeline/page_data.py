@@ -112,35 +112,35 @@ class _Columns:
         return self.texts(shortened(text, _MOST_CHARACTERS))
 
     def messages(self) -> dict[str, Any]:
-        by_number = self._trace.messages
-        rows = sorted(by_number.values(), key=lambda message: message.sent)
-        places = {message.number: place for place, message in enumerate(rows)}
-        kinds: list[str] = []
-        again = []
-        for place, message in enumerate(rows):
-            request = by_number.get(message.reply_to) if message.reply_to else None
-            kinds.append(kind_of(message, request))
-            arrivals = zip(message.arrivals[1:], message.arrival_orders[1:], strict=True)
-            again += [[place, arrival - message.sent, order - message.order] for arrival, order in arrivals]
+        """Returns the columns of the table of messages, whose rows are in the order of sending."""
+        rows = sorted(self._trace.messages.values(), key=lambda message: message.sent)
+        kinds = [self._kind(message) for message in rows]
         return {
             "sent": _differences(message.sent for message in rows),
             "order": _differences(message.order for message in rows),
             "took": [_took(message) for message in rows],  # until it arrived or was lost; null: neither happened
-            "end_order": [(*message.arrival_orders, message.drop_order)[0] - message.order for message in rows],
-            "lost": [self._text(loss_text(message.reason) or "lost") if _is_lost(message) else 0 for message in rows],
-            "again": again,  # further arrivals of a message
+            "end_order": [_end_order(message) - message.order for message in rows],
+            "lost": [self._loss(message) for message in rows],
+            "again": _further_arrivals(rows),
             "from": [self._host(message.source) for message in rows],
             "to": [self._host(message.target) for message in rows],
             "method": [self._text(message.method) for message in rows],
             "kind": [KINDS.index(kind) for kind in kinds],
-            "request": [  # for a reply, how many rows earlier its request is; 0 for a request
-                place - places[message.reply_to] if message.reply_to in places else 0
-                for place, message in enumerate(rows)
-            ],
+            "request": _distances_to_requests(rows),
             "label": [self._text(label_of(message, kind)) for message, kind in zip(rows, kinds, strict=True)],
             "body": [self._body(message) for message in rows],
             "size": [message.size for message in rows],
         }
+
+    def _kind(self, message: Message) -> str:
+        request = self._trace.messages.get(message.reply_to) if message.reply_to else None
+        return kind_of(message, request)
+
+    def _loss(self, message: Message) -> int:
+        """Returns the number of the text that says why `message` was lost, or 0 if it was not."""
+        if not _is_lost(message):
+            return 0
+        return self._text(loss_text(message.reason) or "lost")
 
     def _body(self, message: Message) -> int:
         type_name, names, values = fields_of(message)
@@ -250,6 +250,26 @@ def _hosts(trace: RunTrace) -> tuple[list[str], list[str]]:
 
 def _is_lost(message: Message) -> bool:
     return message.dropped is not None and not message.arrivals
+
+
+def _end_order(message: Message) -> int:
+    """Returns the event in which `message` first arrived, or else the one in which it was lost."""
+    return message.arrival_orders[0] if message.arrival_orders else message.drop_order
+
+
+def _further_arrivals(rows: list[Message]) -> list[list[int]]:
+    """Returns [row, ns, events] for each arrival of a duplicate. Both numbers count from the sending."""
+    found = []
+    for place, message in enumerate(rows):
+        for arrival, order in zip(message.arrivals[1:], message.arrival_orders[1:], strict=True):
+            found.append([place, arrival - message.sent, order - message.order])
+    return found
+
+
+def _distances_to_requests(rows: list[Message]) -> list[int]:
+    """Returns, for each reply, how many rows earlier its request is. A request gets 0."""
+    places = {message.number: place for place, message in enumerate(rows)}
+    return [place - places.get(message.reply_to, place) for place, message in enumerate(rows)]
 
 
 def _took(message: Message) -> int | None:

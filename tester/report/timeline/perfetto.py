@@ -50,17 +50,34 @@ _RUN: Final = ""
 _NETWORK: Final = "network"
 
 _ROWS: Final = (
-    "verdict", "role", "operations", "controls", "handlers", "calls", "annotations", "notes", "disk", "applied", "life",
-    "shards", "faults", "lost",
-)  # fmt: skip
+    "verdict",
+    "role",
+    "operations",
+    "controls",
+    "handlers",
+    "calls",
+    "annotations",
+    "notes",
+    "disk",
+    "applied",
+    "life",
+    "shards",
+    "faults",
+    "lost",
+)
 """The threads of a process, from top to bottom."""
 
 _ROLES: Final = {"F": "follower", "C": "candidate", "L": "leader", "-": "down"}  # a run without Raft has no roles
 
 _NOTE_ROWS: Final = {
-    "boot": "life", "crash": "life", "shutdown": "life", "save": "disk", "saved": "disk", "apply": "applied",
+    "boot": "life",
+    "crash": "life",
+    "shutdown": "life",
+    "save": "disk",
+    "saved": "disk",
+    "apply": "applied",
     "snapshot": "applied",
-}  # fmt: skip
+}
 """The row for each kind of note. Other kinds go on the row `notes`."""
 
 
