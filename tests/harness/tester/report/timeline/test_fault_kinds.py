@@ -135,8 +135,11 @@ def test_the_story_of_a_shrunk_run_tells_an_unknown_kind_as_it_is():
     assert sentence.text.endswith("flood rack {7}")
 
 
+_PATCHED = "labrpc/simulation/network.py", "tester/clusters/storm/faults.py", "tester/judge/trace/faults.py"
+
 _WITH_THE_EXAMPLE = """
 import runpy, sys
+from unittest.mock import Mock
 sys.modules["tester.judge.trace.faults"] = faults = type(sys)("faults")
 vars(faults).update(runpy.run_path("tester/judge/trace/faults.py"))
 from labrpc.wire.journal import Faulted
@@ -146,24 +149,37 @@ from tester.judge.trace.journal_reader import read
 
 network, events = runpy.run_path("labrpc/simulation/network.py")["Network"](Streams(1)), []
 network.listeners.append(lambda kind, detail: events.append(Faulted(1, kind, detail)))
-network.slow(2, 0.03)
-network.fast(2)
-start = faults.fault_of("slow").describe_start(events[0].detail)
+storm = runpy.run_path("tester/clusters/storm/faults.py")
+cluster = Mock(network=network)
+lasting = storm["Lasting"](cluster)
+blow = storm["Blow"](cluster, lasting, Mock(choice=max), hosts=["2"], others=["0", "1"], seconds=1)
+_, begin = storm["FAULTS"]["size limit"](blow)
+
+def print_fates():
+    print([network.send("2", "0", size).reason for size in (1000, 1001)])
+
+begin()
+print_fates()
+lasting.end_all()
+print_fates()
+start = faults.fault_of("size limit").describe_start(events[0].detail)
 print(*(event.text for event in listing_of(read(events)).events), start, sep="\\n")
 """
 
 
 def test_the_fault_of_the_worked_example_reaches_the_timeline_and_the_story(tmp_path):
-    for name in ("labrpc/simulation/network.py", "tester/judge/trace/faults.py"):
+    for name in _PATCHED:
         (tmp_path / name).parent.mkdir(parents=True)
         (tmp_path / name).write_bytes((ROOT / name).read_bytes())
-    subprocess.run(["git", "apply", ROOT / "docs/examples/slow_links.diff"], cwd=tmp_path, check=True)
+    subprocess.run(["git", "apply", ROOT / "docs/examples/size_limit.diff"], cwd=tmp_path, check=True)
 
     command, env = [sys.executable, "-P", "-c", _WITH_THE_EXAMPLE], os.environ | {"PYTHONPATH": str(ROOT)}
     printed = subprocess.check_output(command, cwd=tmp_path, env=env, text=True)
 
     assert printed.splitlines() == [
-        "slow server 2 by 0.03 s",
-        "ended: slow server 2 by 0.03 s",
-        "the test slows what server 2 sends by 0.03 s",
+        "['', 'too large']",
+        "['', '']",
+        "the network drops messages from server 2 that exceed 1000 bytes",
+        "ended: the network drops messages from server 2 that exceed 1000 bytes",
+        "the test starts to drop messages from server 2 that exceed 1000 bytes",
     ]
