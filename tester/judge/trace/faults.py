@@ -22,7 +22,7 @@ class Blocks(StrEnum):
     """Which messages a fault stops for as long as it lasts. Reports use this to explain why a server is cut off."""
 
     NOTHING = "nothing"
-    """The fault may delay or lose some messages, but a host that keeps trying gets through."""
+    """The fault closes no link, although it may delay or lose some messages."""
     HOST = "host"
     """All messages from and to the fault's host."""
     LINK = "link"
