@@ -9,19 +9,40 @@ from __future__ import annotations
 import sys
 from pathlib import Path
 
-FOLDER = Path(__file__).parent
-sys.path.insert(0, str(FOLDER))
-
-import grading_run  # noqa: E402  (found by the line above)
-import layers  # noqa: E402
-import one_put  # noqa: E402
-import one_rpc  # noqa: E402
-import preemption  # noqa: E402
-import raft_log  # noqa: E402
+import follower_behind_snapshot
+import forgetful_snapshot
+import forgotten_vote
+import grading_run
+import layers
+import one_put
+import one_request
+import one_rpc
+import overwritten_entry
+import preemption
+import raft_log
+import retried_put
+import split_vote
+import two_histories
 
 __all__ = ["FIGURES", "made_files"]
 
-FIGURES = (layers, one_rpc, preemption, raft_log, one_put, grading_run)
+FOLDER = Path(__file__).parent
+FIGURES = (
+    follower_behind_snapshot,
+    forgetful_snapshot,
+    forgotten_vote,
+    grading_run,
+    layers,
+    one_put,
+    one_request,
+    one_rpc,
+    overwritten_entry,
+    preemption,
+    raft_log,
+    retried_put,
+    split_vote,
+    two_histories,
+)
 
 
 def made_files() -> dict[Path, str]:
@@ -31,12 +52,13 @@ def made_files() -> dict[Path, str]:
 
 def main() -> int:
     """Returns the exit code: 0 if all figures are written or, with --check, up to date."""
-    changed = [file for file, text in made_files().items() if not file.exists() or file.read_text("utf-8") != text]
+    made = made_files()
+    changed = [file for file, text in made.items() if not file.exists() or file.read_text("utf-8") != text]
     is_check = sys.argv[1:] == ["--check"]
     for file in changed:
         print(f"{file.name} {'is not what its script makes' if is_check else 'is written'}")
         if not is_check:
-            file.write_text(made_files()[file], encoding="utf-8")
+            file.write_text(made[file], encoding="utf-8")
     return 1 if is_check and changed else 0
 
 
