@@ -1,4 +1,4 @@
-"""Writes generated parts of the pages in docs: the output of runs that they tell, and the reference's line counts.
+"""Writes generated parts of the pages in docs: the output of runs that they tell.
 
     python docs/stories.py              write all pages (make stories)
     python docs/stories.py --readme     write only the README
@@ -8,7 +8,6 @@
 stories.toml defines each story. A page marks the place of a part with two comments:
 
     <!-- story: NAME/BLOCK -->  ...  <!-- end -->
-    <!-- lines: 2A -->  ...  <!-- end -->
     <!-- demo: report -->  ...  <!-- end -->     in the README
 
 The text around a block is written by hand: read it again after runs have changed. A test checks that each time that it
@@ -18,15 +17,11 @@ names, such as `0.123`, is in a block of its page.
 from __future__ import annotations
 
 import argparse
-import ast
 import contextlib
-import functools
-import io
 import math
 import os
 import re
 import sys
-import tokenize
 import tomllib
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
@@ -65,13 +60,11 @@ WIDTH = 100
 SEEDS = 60
 """How many seeds `--search` tries."""
 
-_PLACE = re.compile(r"(<!-- (story|lines|demo): ([\w./-]+) -->\n).*?(<!-- end -->)", re.DOTALL)
+_PLACE = re.compile(r"(<!-- (?:story|demo): ([\w./-]+) -->\n).*?(<!-- end -->)", re.DOTALL)
 _GAP = "…"
 _TIME = re.compile(r" *(\d+\.\d{3}) ")
 _NO_TIME = " " * 8
 """Begins the later lines of a wrapped row of a diagram, which leave the column of times empty."""
-
-_COMMENTS = (tokenize.COMMENT, tokenize.NL, tokenize.NEWLINE, tokenize.INDENT, tokenize.DEDENT, tokenize.ENDMARKER)
 
 
 @dataclass(frozen=True)
@@ -261,53 +254,6 @@ def _console(command: str, lines: Sequence[str]) -> str:
     return "\n".join(["```console", f"$ {command}", *shown, "```", ""])
 
 
-# ------------------------------------------------------------------ lines of the reference
-
-
-def lines_of(part: str, table: Mapping[str, Mapping[str, Sequence[str]]]) -> str:
-    """Returns a sentence that gives the total length of the reference's functions for `part`.
-
-    It names no files, because the reference has modules that are not in the starter code.
-    """
-    total = 0
-    for file, names in table[part].items():
-        functions = functions_of(ROOT / file)
-        for name in names:
-            if name not in functions:
-                raise UsageError(f"stories.toml, lines of {part}: {file} has no {name} any more")
-            total += functions[name]
-    return (
-        f"The instructor's solution has {total} lines of code for this part, "
-        "not counting comments, docstrings and blank lines.\n"
-    )
-
-
-@functools.cache
-def functions_of(path: Path) -> dict[str, int]:
-    """Function, by its qualified name -> its lines of code: without its docstring, comments and blank lines."""
-    source = path.read_text(encoding="utf-8")
-    code: set[int] = set()
-    for token in tokenize.generate_tokens(io.StringIO(source).readline):
-        if token.type not in _COMMENTS:
-            code |= set(range(token.start[0], token.end[0] + 1))
-    found = {}
-    for name, node in _functions(ast.parse(source), ""):
-        first = min([node.lineno, *(each.lineno for each in node.decorator_list)])
-        mine = code & set(range(first, (node.end_lineno or first) + 1))
-        if ast.get_docstring(node, clean=False) is not None:
-            mine -= set(range(node.body[0].lineno, (node.body[0].end_lineno or 0) + 1))
-        found[name] = len(mine)
-    return found
-
-
-def _functions(node: ast.AST, prefix: str) -> Iterator[tuple[str, ast.FunctionDef]]:
-    for child in ast.iter_child_nodes(node):
-        if isinstance(child, ast.ClassDef):
-            yield from _functions(child, f"{prefix}{child.name}.")
-        elif isinstance(child, ast.FunctionDef):
-            yield f"{prefix}{child.name}", child
-
-
 # ------------------------------------------------------------------ pages
 
 
@@ -341,13 +287,11 @@ def made_files() -> dict[Path, str]:
     made: dict[str, str] = {}
     for story in load_stories():
         made |= told(story)
-    table = tomllib.loads((DOCS / "stories.toml").read_text(encoding="utf-8"))["lines"]
-    made |= {f"lines {part}": lines_of(part, table) for part in table}
     files = {DOCS / name: text for name, text in made.items() if name.endswith(".svg")}
     wanted = made.keys() - {name for name in made if name.endswith(".svg")}
     for page in sorted(DOCS.rglob("*.md")):
         text = page.read_text(encoding="utf-8")
-        places = {(f"lines {name}" if kind == "lines" else name) for _, kind, name, _ in _PLACE.findall(text)}
+        places = {name for _, name, _ in _PLACE.findall(text)}
         unknown = places - made.keys()
         if unknown:
             raise UsageError(
@@ -362,8 +306,8 @@ def made_files() -> dict[Path, str]:
 
 
 def _filled(place: re.Match[str], made: Mapping[str, str]) -> str:
-    begin, kind, name, end = place.groups()
-    return begin + made[f"lines {name}" if kind == "lines" else name] + end
+    begin, name, end = place.groups()
+    return begin + made[name] + end
 
 
 def _search() -> None:

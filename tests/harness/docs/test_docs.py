@@ -12,7 +12,6 @@ import shlex
 import shutil
 import sys
 import textwrap
-import tomllib
 from pathlib import Path
 from types import ModuleType
 from typing import Any
@@ -256,24 +255,6 @@ def test_a_story_is_of_a_mistake_that_the_gallery_does_not_show(stories):
     shown = {page.stem for page in GALLERY.glob("*.json")}
     assert shown
     assert not shown & {story.name for story in stories.load_stories()}
-
-
-def test_lines_are_counted_without_words(stories, tmp_path):
-    file = tmp_path / "code.py"
-    file.write_text('class A:\n    @property\n    def f(self):\n        """Two\n        lines."""\n\n        # why\n'
-                    "        return (\n            1\n        )\n\n    def g(self): ...\n")  # fmt: skip
-    assert stories.functions_of(file) == {"A.f": 5, "A.g": 1}
-
-
-def test_each_function_is_counted_for_one_part(stories):
-    table: dict[str, dict[str, list[str]]] = tomllib.loads((DOCS / "stories.toml").read_text())["lines"]
-    assert table.keys() == PARTS.keys()
-    counted = [(file, name) for files in table.values() for file, names in files.items() for name in names]
-    assert len(counted) == len(set(counted))
-    for file in {file for file, _ in counted} - {"raft/rules.py"}:
-        lacking = stories.functions_of(ROOT / file).keys() - {name for each, name in counted if each == file}
-        given = {"StateMachine.do_op", "StateMachine.snapshot", "StateMachine.restore", "TxnClerk.transact"}
-        assert lacking <= given, f"{file}: {lacking}"
 
 
 # ------------------------------------------------------------------ handouts
