@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Iterable, Mapping
 from pathlib import Path
 from typing import Annotated
 from urllib.parse import quote
@@ -17,7 +17,8 @@ from tester.course.rules.course_rules import load_course
 from tester.course.update.handout_headers import HANDOUTS, handout_of
 from tester.instructor.course_defaults import with_course_defaults
 from tester.instructor.instructor_table import PAPERS
-from tester.instructor.printing.pages import GENERATOR, Pages, name_of
+from tester.instructor.printing.pages import GENERATOR, Pages
+from tester.instructor.printing.pdf_files import pdf_files, weasy_printer
 from tester.instructor.release.page_checks import leaks_in_pages
 from tester.instructor.release.students_tree import course_warnings
 from tester.instructor.release.tree_checks import stop_if_wrong
@@ -61,25 +62,24 @@ def handouts_command(
     if paper.lower() not in PAPERS:
         raise UsageError(f"--paper {paper} is not a known size of paper; use {' or '.join(PAPERS)}")
     earlier = _earlier_files(out)
-    as_pdf = _pdf_maker() if pdf else None
+    printer = weasy_printer() if pdf else None
     console, root = Console(highlight=False), reference_root().resolve()
     semester = runs_for_students(course)
     tree = checked_tree(root, course, semester.default)
     warn(console, *course_warnings(course, tree), *semester.notes())
     rules = load_course(course, parts=[*PARTS] if course is None else [])
     pages = Pages(tree, rules.name, paper.lower())
-    printed = _handouts_of(rules.parts, pages.files) if as_pdf else []
+    printed = _handouts_of(rules.parts, pages.files) if printer else []
     files = {name: page.encode() for name, page in pages.site(printed).items()}
     # The lab was checked as Markdown, in which marks can break up a line of code.
     stop_if_wrong(
         [*leaks_in_pages(root, files).values()], "nothing was printed, since students must not see these lines"
     )
-    if as_pdf:
-        files |= {f"{name_of(file)}.pdf": as_pdf(pages.on_paper(file)) for file in printed}
-        files["all.pdf"] = as_pdf(pages.booklet(printed))
+    if printer:
+        files |= pdf_files(pages, printed, printer)
     _write(out, files, earlier)
     say(console, f"{out / 'index.html'}: a website with {len(pages.files)} pages, which you can publish")
-    if as_pdf:
+    if printer:
         say(console, f"{out / 'all.pdf'}: {len(printed)} handouts, each of which also has a PDF file of its own")
 
 
@@ -87,23 +87,6 @@ def _handouts_of(parts: Iterable[str], files: Iterable[str]) -> list[str]:
     """Returns the handouts of `parts`, and those that belong to no part."""
     wanted = {"", "0", *parts}
     return [file for file in files if file.startswith(f"{HANDOUTS}/") and handout_of(file) in wanted]
-
-
-def _pdf_maker() -> Callable[[str], bytes]:
-    """Returns a function that converts HTML to PDF. Raises `UsageError` if WeasyPrint does not work here."""
-    try:
-        from weasyprint import HTML
-    except ImportError:
-        raise UsageError(
-            "PDF files need raftlab's extra `docs`; install raftlab again with that extra, as in `pip install "
-            '"PATH[docs]"`, or write only the website with --no-pdf'
-        ) from None
-    except OSError as error:
-        raise UsageError(
-            f"PDF files need the library Pango ({error}); install it, as with `apt-get install libpangoft2-1.0-0` or "
-            "`brew install pango`, or write only the website with --no-pdf"
-        ) from None
-    return lambda page: bytes(HTML(string=page).write_pdf())
 
 
 def _earlier_files(out: Path) -> list[Path]:

@@ -1,7 +1,7 @@
 """Renders the pages of a students' lab as HTML.
 
 Each result is one file that contains its pictures. Paper has no dark scheme and no links, so pictures are light, and a
-link to a page that is not printed becomes that page's path. The same lab gives the same HTML.
+link that cannot be followed gets a number, which a list at the end explains. The same lab gives the same HTML.
 """
 
 from __future__ import annotations
@@ -23,13 +23,26 @@ from pygments.formatters import HtmlFormatter
 from pygments.lexers import get_lexer_by_name
 from pygments.util import ClassNotFound
 
-from tester.course.update.handout_headers import HANDOUTS, title_of
+from tester.course.update.handout_headers import HANDOUTS, handout_of, title_of
 
-__all__ = ["GENERATOR", "Pages", "light", "name_of"]
+__all__ = ["END", "GENERATOR", "Pages", "light", "name_of"]
 
 GENERATOR = '<meta name="generator" content="tester handouts">'
 """Marks the pages that this module has made, so that a later command may replace them."""
 
+END = "end-of-the-text"
+"""The id of an empty element after a printed handout, which shows how full the last page is."""
+
+_MOST_COLUMNS = 90
+"""A block of code with longer lines, such as a report, extends into the margins of the paper."""
+
+_LONG_NAME_IN_A_CELL = re.compile(r"(?<=<td><code>)\w{45,}")
+"""Such a name may wrap after an underscore, because it would leave too little room for the other columns."""
+
+_SHORT_COMMAND = re.compile(r"(?<!<td>)<code>(?=[^<\n]{0,70}</code>)(?=[^<]*--\w)")
+"""Begins a command that has an option and fits into a line. A line break after "--" would look like a space."""
+
+_LINK = re.compile(r'<a href="([^"]+)"[^>]*>(.*?)</a>', re.DOTALL)
 _ADDRESS = re.compile(r"[a-z][a-z0-9+.-]*:|//")
 
 
@@ -56,7 +69,7 @@ class Pages:
     def site(self, printed: Sequence[str]) -> dict[str, str]:
         """Returns the website's files by name. Its front page links to the PDF files of the pages in `printed`."""
         addresses = {file: f"{quote(name_of(file))}.html" for file in self.files}
-        site = {f"{name_of(file)}.html": self._alone(file, addresses) for file in self.files}
+        site = {f"{name_of(file)}.html": self._on_the_web(file, addresses) for file in self.files}
         rows = {file: f'<a href="{addresses[file]}">{self._title(file)}</a>' for file in self.files}
         handouts = [f'{rows.pop(file)} (<a href="{quote(name_of(file))}.pdf">PDF</a>)' for file in printed]
         if printed:
@@ -65,17 +78,21 @@ class Pages:
         front = f"<h1>{self._heading}</h1>{self._version}{_list(handouts) if printed else ''}{further}"
         return {"index.html": self._document(self._heading, front), **site}
 
-    def on_paper(self, file: str) -> str:
+    def on_paper(self, file: str, line_height: float) -> str:
         """Returns one page that is handed out alone. It names the other pages by their paths, without a link."""
-        return self._alone(file, {})
+        body = _with_anchors(self._body(file, _Links(file, {}, is_on_paper=True)))
+        article = f'<article style="line-height: {line_height}">{body}<div id="{END}"></div></article>'
+        return self._document(self._title(file), article)
 
-    def booklet(self, files: Sequence[str]) -> str:
-        """Returns `files` as one document, with a table of contents."""
-        addresses = {file: f"#{quote(name_of(file))}" for file in files}
-        rows = "".join(f'<li><a href="{addresses[file]}">{self._title(file)}</a></li>' for file in files)
-        articles = (f'<article id="{escape(name_of(file))}">{self._body(file, addresses)}</article>' for file in files)
-        start = f"<nav><h1>{self._heading}</h1>{self._version}<ol>{rows}</ol></nav>"
-        return self._document(self._heading, "\n".join([start, *articles]))
+    def booklet(self, line_heights: Mapping[str, float]) -> str:
+        """Returns one document with a table of contents. `line_heights` has its pages, each with its line height."""
+        addresses = {file: f"#{quote(name_of(file))}" for file in line_heights}
+        rows = "".join(f'<li><a href="{address}">{self._title(file)}</a></li>' for file, address in addresses.items())
+        pieces = [f"<nav><h1>{self._heading}</h1>{self._version}<ol>{rows}</ol></nav>"]
+        for file, line_height in line_heights.items():
+            body = self._body(file, _Links(file, addresses, is_on_paper=True))
+            pieces.append(f'<article id="{escape(name_of(file))}" style="line-height: {line_height}">{body}</article>')
+        return self._document(self._heading, "\n".join(pieces))
 
     @property
     def _heading(self) -> str:
@@ -89,8 +106,8 @@ class Pages:
         """Returns a page's title as HTML without tags."""
         return re.sub(r"<[^>]*>", "", MarkdownIt().renderInline(title_of(file, self.tree[file].decode())))
 
-    def _alone(self, file: str, addresses: Mapping[str, str]) -> str:
-        body = re.sub(r"<(h[1-6])>(.*?)</\1>", _with_anchor, self._body(file, addresses))
+    def _on_the_web(self, file: str, addresses: Mapping[str, str]) -> str:
+        body = _with_anchors(self._body(file, _Links(file, addresses, is_on_paper=False)))
         return self._document(self._title(file), f"<article>{body}</article>")
 
     def _document(self, title: str, body: str) -> str:
@@ -102,15 +119,14 @@ class Pages:
             f"<title>{title}</title>\n<style>{style}</style>\n{body}\n</html>\n"
         )
 
-    def _body(self, file: str, addresses: Mapping[str, str]) -> str:
-        """Returns a page's text as HTML. It links to the pages in `addresses`, and names the others."""
+    def _body(self, file: str, links: _Links) -> str:
+        """Returns a page's text as HTML."""
         markdown = MarkdownIt("commonmark", {"highlight": _highlighted}).enable("table")
         markdown.add_render_rule("softbreak", lambda *_: " ")
         # An instructor's comments are not meant for a public site.
         html = re.sub(r"<!--.*?-->", "", markdown.render(self.tree[file].decode()), flags=re.DOTALL)
         html = re.sub(r'<img src="([^"]+)"', lambda found: self._picture(file, found), html)
-        link = re.compile(r'<a href="([^"]+)"[^>]*>(.*?)</a>', re.DOTALL)
-        html = link.sub(lambda found: _linked(file, found, addresses), html)
+        html = _LINK.sub(links.rewritten, _with_code_fitted(html)) + links.notes()
         return html.replace("</h1>", f"</h1>{self._version}", 1)
 
     def _picture(self, file: str, found: re.Match[str]) -> str:
@@ -120,8 +136,7 @@ class Pages:
         content = self.tree[path]
         if path.endswith(".svg"):
             content = light(content.decode(errors="replace")).encode()
-        width = ' width="340"' if path.startswith("docs/figures/") else ""
-        return f'<img src="data:{mimetypes.guess_type(path)[0]};base64,{base64.b64encode(content).decode()}"{width}'
+        return f'<img src="data:{mimetypes.guess_type(path)[0]};base64,{base64.b64encode(content).decode()}"'
 
 
 def name_of(file: str) -> str:
@@ -152,6 +167,23 @@ def _list(items: Sequence[str]) -> str:
     return f"<ul>{''.join(f'<li>{item}</li>' for item in items)}</ul>"
 
 
+def _with_code_fitted(html: str) -> str:
+    """Marks where code needs more room, where it may wrap, and where it must not."""
+    html = re.sub(r"<pre>(.*?)</pre>", _marked_if_wide, html, flags=re.DOTALL)
+    html = _LONG_NAME_IN_A_CELL.sub(lambda name: name[0].replace("_", "_<wbr>"), html)
+    return _SHORT_COMMAND.sub('<code class="command">', html)
+
+
+def _marked_if_wide(block: re.Match[str]) -> str:
+    lines = unescape(re.sub(r"<[^>]*>", "", block[1])).splitlines()
+    is_wide = any(len(line) > _MOST_COLUMNS for line in lines)
+    return f'<pre class="wide">{block[1]}</pre>' if is_wide else block[0]
+
+
+def _with_anchors(html: str) -> str:
+    return re.sub(r"<(h[1-6])>(.*?)</\1>", _with_anchor, html)
+
+
 def _with_anchor(heading: re.Match[str]) -> str:
     """Gives a heading the name by which links in Markdown refer to it."""
     words = unescape(re.sub(r"<[^>]*>", "", heading[2])).lower()
@@ -165,13 +197,39 @@ def _target(file: str, address: str) -> str:
     return posixpath.normpath(posixpath.join(posixpath.dirname(file), path)) if path else file
 
 
-def _linked(file: str, found: re.Match[str], addresses: Mapping[str, str]) -> str:
-    address, text = found[1], found[2]
-    if _ADDRESS.match(address):
-        return found[0]
-    path = _target(file, address)
-    if path in addresses:
-        _, sign, anchor = address.partition("#")
-        is_in_booklet = addresses[path].startswith("#")  # its headings have no anchors, because they repeat
-        return f'<a href="{addresses[path]}{"" if is_in_booklet else sign + anchor}">{text}</a>'
-    return text if path == file or path in text else f'{text} <span class="where">({escape(path)})</span>'
+class _Links:
+    """Rewrites the links of the page `file`, and collects the targets that its reader cannot reach by a link.
+
+    Args:
+        addresses: maps the path of each page that the result can link to, to its address.
+    """
+
+    def __init__(self, file: str, addresses: Mapping[str, str], *, is_on_paper: bool) -> None:
+        self._file, self._addresses, self._is_on_paper = file, addresses, is_on_paper
+        self._numbers: dict[str, int] = {}
+        """The number of each path or web address in the list at the end of the page."""
+
+    def rewritten(self, link: re.Match[str]) -> str:
+        address, text = link[1], link[2]
+        if _ADDRESS.match(address):
+            return link[0] + self._mark(unescape(address), text) if self._is_on_paper else link[0]
+        path = _target(self._file, address)
+        if path in self._addresses:
+            _, sign, anchor = address.partition("#")
+            is_in_booklet = self._addresses[path].startswith("#")  # its headings have no anchors, because they repeat
+            return f'<a href="{self._addresses[path]}{"" if is_in_booklet else sign + anchor}">{text}</a>'
+        return text if path == self._file else text + self._mark(path, text)
+
+    def notes(self) -> str:
+        """Returns the list of the numbered targets as HTML, or "" if there are none."""
+        items = "".join(f"<li>{escape(target)}</li>" for target in self._numbers)
+        return f'<ol class="links">{items}</ol>' if items else ""
+
+    def _mark(self, target: str, text: str) -> str:
+        """Returns the raised number that follows a link to `target`, unless the link's text names the target itself."""
+        part = handout_of(target)
+        is_named_handout = bool(part) and name_of(target) == part.lower() and part in text.split()  # as in "part 2B"
+        if is_named_handout or target in unescape(text):
+            return ""
+        number = self._numbers.setdefault(target, len(self._numbers) + 1)
+        return f"<sup>{number}</sup>"

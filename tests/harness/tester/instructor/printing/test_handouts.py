@@ -7,17 +7,20 @@ import importlib
 import re
 import sys
 from pathlib import Path
+from types import ModuleType
 
 import pytest
 
 from tester.instructor.printing import command
 from tester.instructor.printing.pages import Pages, light
+from tester.instructor.printing.pdf_files import Printout, pdf_files, weasy_printer
 from tester.instructor.release.release_rules import load_manifest
 from tests.harness.conftest import ROOT
 from tests.harness.docs.test_site import Links
 from tests.harness.own_pytest import run_tester
 from tests.harness.tester.course.handed_in import make_folder
 
+OWN_PAGE = "docs/handouts/ours.md"
 PICTURE = b"\x89PNG\xff\0"
 
 
@@ -32,7 +35,7 @@ def pages() -> Pages:
 def course(tmp_path, monkeypatch):
     """A course's folder. In place of a PDF file, the command writes the HTML that it would convert."""
     monkeypatch.chdir(tmp_path)
-    monkeypatch.setattr(command, "_pdf_maker", lambda: str.encode)
+    monkeypatch.setattr(command, "weasy_printer", lambda: lambda html: Printout(html.encode(), end=1.0))
     rules = b'name = "<b>A & B</b>"\nparts = ["2B"]\ndue = 2030-10-01T23:59:00Z\ninstructor.paper = "letter"\n'
     own = {"docs/handouts/2b-ours.md": b"<!-- to do -->\n![x](2b.png)\n", "docs/handouts/2b.png": PICTURE}
     make_folder(tmp_path, {"course.toml": rules, **own})
@@ -84,7 +87,7 @@ def test_a_handout_that_quotes_the_solution_is_not_printed(course, pages, monkey
 
 def test_every_link_of_the_website_and_of_the_booklet_leads_somewhere(pages):
     site = {name: Links(page) for name, page in pages.site([]).items()}
-    site["booklet"] = Links(pages.booklet([file for file in pages.files if "/handouts/" in file]))
+    site["booklet"] = Links(pages.booklet({file: 1.4 for file in pages.files if "/handouts/" in file}))
     assert {f"{page.stem}.html" for page in (ROOT / "docs/handouts").glob("*.md")} < site.keys()
     for name, links in site.items():
         for target in (target for target in links.targets if not target.startswith(("https://", "data:image/svg"))):
@@ -93,9 +96,54 @@ def test_every_link_of_the_website_and_of_the_booklet_leads_somewhere(pages):
 
 
 def test_a_handout_that_is_handed_out_alone_links_to_no_other_file(pages):
-    page = pages.on_paper("docs/handouts/2b.md")
-    assert 'storm <span class="where">(docs/handouts/storms.md)</span>' in page
+    page = pages.on_paper("docs/handouts/2b.md", 1.4)
     assert all(target.startswith(("https://", "data:")) for target in Links(page).targets)
+
+
+def with_page(pages: Pages, text: str) -> Pages:
+    return Pages({**pages.tree, OWN_PAGE: f"# Ours\n\n{text}\n".encode()}, "", "a4")
+
+
+def test_on_paper_a_link_is_a_number_that_a_list_at_the_end_explains(pages):
+    text = "[a](storms.md), [b](https://example.org/?x&y), [c](storms.md#top)"
+    self_evident = "[above](#ours), [docs/rules.md](../rules.md), [part 2B](2b.md#requirements)"
+    page = with_page(pages, f"{text}, {self_evident}").on_paper(OWN_PAGE, 1.4)
+    assert re.findall(r"(\w)(?:</a>)?<sup>(\d)</sup>", page) == [("a", "1"), ("b", "2"), ("c", "1")]
+    assert re.findall(r"<li>(.*?)</li>", page) == ["docs/handouts/storms.md", "https://example.org/?x&amp;y"]
+
+
+def test_the_website_needs_no_numbers_for_the_links_that_work(pages):
+    page = with_page(pages, "[a](storms.md), [b](https://example.org), [c](../../raft/raft.py)").site([])["ours.html"]
+    assert re.findall(r"(\w)(?:</a>)?<sup>(\d)</sup>", page) == [("c", "1")]
+
+
+@pytest.mark.parametrize(("line", "is_wide"), [("<" * 90, False), ("x" * 100, True)])
+def test_only_a_block_with_long_lines_extends_into_the_margins(pages, line, is_wide):
+    page = with_page(pages, f"```console\n{line}\n```").on_paper(OWN_PAGE, 1.4)
+    assert ('<pre class="wide">' in page) == is_wide
+
+
+def test_a_command_stays_in_one_line_if_it_fits(pages):
+    page = with_page(pages, f"`pytest --seed 1`, `a - b`, `pytest --seed 1 -k {'x' * 70}`").on_paper(OWN_PAGE, 1.4)
+    assert re.findall(r'<code class="command">(.*?)</code>', page) == ["pytest --seed 1"]
+
+
+@pytest.mark.parametrize(
+    ("ends", "chosen"),
+    [
+        ({"1.4": 0.5}, "1.4"),
+        ({"1.4": 0.1, "1.34": 0.9}, "1.34"),
+        ({"1.4": 0.2, "1.34": 0.15, "1.28": 0.1, "1.48": 0.25}, "1.48"),
+    ],
+    ids=["full enough", "a page is saved", "nothing is enough"],
+)
+def test_the_lines_are_spaced_so_that_the_last_page_is_not_almost_empty(pages, ends, chosen):
+    def printer(html: str) -> Printout:
+        [line_height] = re.findall(r'style="line-height: ([\d.]+)"', html)
+        return Printout(line_height.encode(), ends[line_height])
+
+    made = pdf_files(with_page(pages, "text"), [OWN_PAGE], printer)
+    assert made == {"ours.pdf": chosen.encode(), "all.pdf": chosen.encode()}
 
 
 def test_a_picture_is_printed_in_its_light_colours():
@@ -107,16 +155,27 @@ def test_a_picture_is_printed_in_its_light_colours():
     assert "#ffffff" in printed
 
 
-@pytest.mark.exhaustive
-@pytest.mark.parametrize(("paper", "width"), [("a4", 595), ("letter", 612)])
-def test_a_handout_is_a_pdf_on_the_chosen_paper(pages, paper, width):
+@pytest.fixture
+def weasyprint() -> ModuleType:
     try:
-        weasyprint = importlib.import_module("weasyprint")
+        return importlib.import_module("weasyprint")
     except ImportError:
         pytest.skip("there is no WeasyPrint here: pip install 'raftlab[docs]'")
     except OSError as error:
         pytest.skip(f"WeasyPrint does not find Pango: {error}")
-    page = Pages(pages.tree, "", paper).on_paper("docs/handouts/2a.md")
+
+
+@pytest.mark.exhaustive
+def test_the_printer_measures_where_the_text_ends(pages, weasyprint):
+    short, long = (with_page(pages, "A line.\n\n" * count).on_paper(OWN_PAGE, 1.4) for count in (2, 25))
+    printer = weasy_printer()
+    assert printer(short).end < 0.3 < printer(long).end < 1
+
+
+@pytest.mark.exhaustive
+@pytest.mark.parametrize(("paper", "width"), [("a4", 595), ("letter", 612)])
+def test_a_handout_is_a_pdf_on_the_chosen_paper(pages, weasyprint, paper, width):
+    page = Pages(pages.tree, "", paper).on_paper("docs/handouts/2a.md", 1.4)
     content = weasyprint.HTML(string=page).write_pdf(uncompressed_pdf=True)
     assert 2 <= len(re.findall(rb"/Type /Page\b", content)) <= 8, "pages"
     assert f"/MediaBox [0 0 {width}".encode() in content
