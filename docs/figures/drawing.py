@@ -54,7 +54,8 @@ def wrapped(text: str, room: float, kind: str) -> list[str]:
     """
     if text_width(text, kind) <= room:
         return [text]
-    splits = [[text[:place], text[place + 1 :]] for place, character in enumerate(text) if character == " "]
+    words = text.split(" ")
+    splits = [[" ".join(words[:count]), " ".join(words[count:])] for count in range(1, len(words))]
     fitting = [lines for lines in splits if all(text_width(line, kind) <= room for line in lines)]
     if not fitting:
         raise ValueError(f"{text!r} does not fit into two lines of {room:g}")
@@ -67,6 +68,7 @@ class Drawing:
     """A drawing of `width` by `height` units.
 
     Args:
+        height: may be changed later, if it depends on what is drawn.
         title: describes the drawing to readers who cannot see it.
 
     Raises:

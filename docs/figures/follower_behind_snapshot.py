@@ -47,4 +47,4 @@ def draw() -> Drawing:
         "4 with a snapshot. When the partition ends, the leader sends its snapshot to server 2, and then the entries 5 "
         "to 7."
     )
-    return draw_story(run.story("0", "1", "2"), rows, title)
+    return draw_story(run, ["0", "1", "2"], rows, title)

@@ -54,4 +54,4 @@ def draw() -> Drawing:
         "A clerk writes the keys x and y. Server 1 takes a snapshot that lacks x, crashes, and restarts from that "
         "snapshot. Later, server 1 becomes the leader, and answers a get request for x with NO_KEY."
     )
-    return draw_story(run.story("0", "1", "c0"), rows, title, footnote="Server 2, a follower, is not shown.")
+    return draw_story(run, ["0", "1", "c0"], rows, title, footnote="Server 2, a follower, is not shown.")

@@ -44,4 +44,4 @@ def draw() -> Drawing:
         "Server 1 votes for server 0, which becomes the leader of term 1. Server 1 crashes, restarts without its vote, "
         "and votes for server 2 in the same term. Term 1 then has two leaders."
     )
-    return draw_story(run.story("0", "1", "2"), rows, title)
+    return draw_story(run, ["0", "1", "2"], rows, title)

@@ -12,7 +12,7 @@ _BOX = 44
 def draw() -> Drawing:
     drawing = Drawing(
         WIDEST,
-        350,
+        0,
         "On the leader, a caller passes a request to the RSM's submit method, which gives it to Raft and waits. Raft "
         "replicates and commits the entry. On every server, the RSM's reader takes the entry from apply_ch and passes "
         "the request to the state machine's do_op method. On the leader, the reader hands the result to the waiting "

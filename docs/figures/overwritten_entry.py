@@ -54,4 +54,4 @@ def draw() -> Drawing:
         "while it is disconnected. As the leader of term 3, server 0 copies a to server 1, so a majority has a. Then "
         "server 2 wins term 4, and overwrites a with b on server 1."
     )
-    return draw_story(run.story("0", "1", "2"), rows, title)
+    return draw_story(run, ["0", "1", "2"], rows, title)

@@ -66,7 +66,12 @@ class PlayedRun:
         event.is_failure = True
         return event
 
-    def story(self, *hosts: str) -> Story:
+    def are_separated(self, one: str, other: str, event: StoryEvent) -> bool:
+        """Whether a partition separates two hosts just after `event`."""
+        sides = (side for band in self._trace.bands if band.is_in_force(event.order) for side in band.sides)
+        return any((one in side) != (other in side) for side in sides)
+
+    def story(self, hosts: Sequence[str]) -> Story:
         """Returns the story of the picked events, with a lane for each of `hosts`."""
         return LaneStates(self._trace).story(hosts, self._picked)
 

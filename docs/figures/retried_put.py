@@ -47,4 +47,4 @@ def draw() -> Drawing:
         "request again to the new leader, server 1. The second copy finds a newer version and changes nothing. The "
         "server answers VERSION, and the clerk returns MAYBE."
     )
-    return draw_story(run.story("0", "1", "c0"), rows, title, footnote="Server 2, a follower, is not shown.")
+    return draw_story(run, ["0", "1", "c0"], rows, title, footnote="Server 2, a follower, is not shown.")

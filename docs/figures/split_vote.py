@@ -47,4 +47,4 @@ def draw() -> Drawing:
         "refuse each other's requests for votes. In term 3, server 1 times out first, gets the vote of server 2, and "
         "becomes the leader."
     )
-    return draw_story(run.story("0", "1", "2"), rows, title)
+    return draw_story(run, ["0", "1", "2"], rows, title)

@@ -1,21 +1,25 @@
 """Draws a story as a figure, with the conventions of the sequence diagram in a failure report.
 
 Each host has a lane, time runs downwards, a lane's shape shows the host's role, an arrow that ends in ✕ is lost, and ✗
-marks a violation. Colours only repeat what the shapes say, so a figure also works in grey. Between the events, a figure
-may have two kinds of rows that a report lacks, and that are written by hand: remarks, and what the hosts hold.
+marks a violation. Colours only repeat what the shapes say, so a figure also works in grey. Unlike a report, a figure
+shades each partition between its lanes, and may have rows that are written by hand: remarks, and what the hosts hold.
 """
 
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
-from typing import NamedTuple
+from itertools import pairwise
+from typing import NamedTuple, TypeVar
 
 from drawing import WIDEST, Drawing, text_width, wrapped
+from played_run import PlayedRun
 
-from tester.report.story.events import Kind, Shape, Story, StoryEvent
+from tester.report.story.events import Kind, Shape, StoryEvent
 from tester.report.timeline.diagram_layout import FAILED, Layout, Row
 
 __all__ = ["Holdings", "Remark", "draw_story"]
+
+T = TypeVar("T")
 
 
 class Remark(NamedTuple):
@@ -46,63 +50,86 @@ _STROKES = {
 _LANES = (91, 224, 357)
 _TIMES_END = 38
 """The column of times ends here."""
-_MARGIN = 6
-_HEAD, _LEGEND, _LINE = 38, 26, 13
-"""The heights of the lanes' titles, of the legend, and of a line of text."""
+_MARGIN = 8
+_HEAD, _LINE = 38, 13
+"""The heights of the lanes' titles and of a line of text."""
 _BOX_WIDTH = 114
 _BESIDE_A_LANE = 5
+_MOST_SHIFT = 25
 
 AnyRow = StoryEvent | Remark | Holdings
 
 
-def draw_story(story: Story, rows: Sequence[AnyRow], title: str, footnote: str = "") -> Drawing:
-    """Draws `rows`, which are the events of `story` with remarks and holdings between them.
+class _Moment(NamedTuple):
+    """The state of the diagram from the height `top` on.
+
+    Attributes:
+        shapes: the shape of each lane.
+        walls: for each two neighbouring lanes, whether a partition separates them.
+    """
+
+    top: float
+    shapes: Sequence[Shape]
+    walls: Sequence[bool]
+
+
+def draw_story(run: PlayedRun, hosts: Sequence[str], rows: Sequence[AnyRow], title: str, footnote: str = "") -> Drawing:
+    """Draws `rows`, which are the events that were picked from `run`, with remarks and holdings between them.
 
     Args:
-        story: has three lanes.
+        hosts: the three hosts that get a lane.
         title: describes the figure to readers who cannot see it.
         footnote: follows the legend.
     """
-    diagram = _Diagram(story, title)
-    for row in rows:
-        diagram.add(row)
+    diagram = _Diagram(run, hosts, title)
+    *body, last = rows
+    if isinstance(last, Remark):  # a conclusion stands below the lanes, so that their final shapes can be seen
+        diagram.add_lanes(body)
+        diagram.add_remark(last)
+    else:
+        diagram.add_lanes(rows)
     return diagram.finish(footnote)
 
 
 class _Diagram:
     """A diagram that grows downwards, row by row."""
 
-    def __init__(self, story: Story, title: str) -> None:
-        self._story = story
-        self._layout = Layout(story, len(_LANES))
+    def __init__(self, run: PlayedRun, hosts: Sequence[str], title: str) -> None:
+        self._run, self._story = run, run.story(hosts)
+        self._layout = Layout(self._story, len(_LANES))
         self._drawing = Drawing(WIDEST, 0, title)
         self._bottom: float = _HEAD
-        self._changes: list[tuple[float, list[Shape]]] = [(_HEAD, [column.shape for column in self._layout.columns])]
-        """The heights at which the lanes may change, each with the shapes of the lanes from there on."""
-        for lane, column in zip(_LANES, self._layout.columns, strict=True):
+        columns = self._layout.columns
+        self._moments = [_Moment(_HEAD, [column.shape for column in columns], [False] * (len(columns) - 1))]
+        for lane, column in zip(_LANES, columns, strict=True):
             self._drawing.text(lane, 18, column.title, "b", anchor="middle")
             self._drawing.text(lane, 32, column.subtitle, "l", anchor="middle", colour=_role_colour(column.shape))
 
-    def add(self, row: AnyRow) -> None:
-        match row:
-            case Remark():
-                self._remark(row)
-            case Holdings():
-                self._holdings(row)
-            case StoryEvent():
-                self._event(Row(row, [row.host] if row.host else [], [row.target] if row.target else []))
+    def add_lanes(self, rows: Sequence[AnyRow]) -> None:
+        """Draws `rows`, and then the lanes and the partitions behind them."""
+        for row in rows:
+            match row:
+                case Remark():
+                    self.add_remark(row)
+                case Holdings():
+                    self._holdings(row)
+                case StoryEvent():
+                    self._event(Row(row, [row.host] if row.host else [], [row.target] if row.target else []))
+        self._bottom += 9
+        with self._drawing.underneath():
+            self._walls()
+            self._lanes()
+
+    def add_remark(self, remark: Remark) -> None:
+        self._bottom = self._drawing.remark(self._bottom + 5, remark.text) + 1
 
     def finish(self, footnote: str) -> Drawing:
-        end = self._bottom + 4
-        with self._drawing.underneath():
-            for place, lane in enumerate(_LANES):
-                for top, bottom, shape in self._stretches(place, end):
-                    self._stroke((lane, top), (lane, bottom), shape)
-        self._legend(end + _LEGEND - 9)
-        self._drawing.height = round(end + _LEGEND)
+        self._bottom += 17
+        self._legend(self._bottom)
         if footnote:
-            self._drawing.text(_MARGIN + 2, self._drawing.height + 5, footnote, "s", dim=True)
-            self._drawing.height += _LINE + 1
+            self._bottom += _LINE + 1
+            self._drawing.text(_MARGIN, self._bottom, footnote, "s", dim=True)
+        self._drawing.height = round(self._bottom + 9)
         return self._drawing
 
     def _lane_of(self, host: str) -> int:
@@ -118,10 +145,12 @@ class _Diagram:
         else:
             middle = self._banner(row)
         self._drawing.text(_TIMES_END, middle + 4, row.time, "s", anchor="end", dim=True)
-        self._changes.append((middle, self._layout.shapes(row)))
+        hosts = (column.hosts[0] for column in self._layout.columns)
+        walls = [self._run.are_separated(left, right, row.event) for left, right in pairwise(hosts)]
+        self._moments.append(_Moment(middle, self._layout.shapes(row), walls))
 
     def _arrow(self, row: Row) -> float:
-        """Draws a message with its label above it, and returns the height of its shaft. So do `_note` and `_banner`."""
+        """Draws a message with its label above it, and returns the height of its shaft."""
         source, target = self._lane_of(row.event.host), self._lane_of(row.event.target)
         direction = 1 if target > source else -1
         # The label stays between the sender and the next lane, so that it covers no lane that the arrow crosses.
@@ -142,11 +171,12 @@ class _Diagram:
         return shaft
 
     def _note(self, row: Row) -> float:
+        """Draws what one host does on its lane, and returns the height of the first line."""
         lane = self._lane_of(row.event.host)
         left = max((other for other in _LANES if other < lane), default=_TIMES_END) + _BESIDE_A_LANE
         right = min((other for other in _LANES if other > lane), default=WIDEST) - _BESIDE_A_LANE
         # A text that is centred on its lane is easiest to assign, so an outer lane's text wraps before it shifts far.
-        room = min(right - left, 2 * min(lane - left, right - lane) + 50)
+        room = min(right - left, 2 * min(lane - left, right - lane) + _MOST_SHIFT * 2)
         self._bottom += 3
         middle = self._bottom + _LINE / 2 + 1
         for line in wrapped(self._layout.label(row), room, "l"):
@@ -159,11 +189,12 @@ class _Diagram:
         return middle
 
     def _banner(self, row: Row) -> float:
+        """Draws an event of the whole cluster across the lanes, and returns its height."""
         label, middle = self._layout.label(row), self._bottom + 11
-        width = text_width(label, "l") + 8
+        width = text_width(label, "m") + 8  # in a proportional font, the sides "0 | 1 2" would look like "0 | 12"
         self._drawing.line((_LANES[0], middle), (_LANES[-1], middle), kind="data-edge", dashed=True, width=0.8)
         self._drawing.cover(_LANES[1] - width / 2, middle - 7, width, 15)
-        self._text(_LANES[1], middle + 4, label, row)
+        self._drawing.text(_LANES[1], middle + 4, label, "m", anchor="middle", colour=_colour_of(row.event))
         self._bottom += 19
         return middle
 
@@ -177,11 +208,6 @@ class _Diagram:
         self._drawing.line((x - 4, y - 4), (x + 4, y + 4), kind="ink", width=2)
         self._drawing.line((x - 4, y + 4), (x + 4, y - 4), kind="ink", width=2)
 
-    # -------------------------------------------------------------- what is written by hand
-
-    def _remark(self, remark: Remark) -> None:
-        self._bottom = self._drawing.remark(self._bottom + 5, remark.text) + 1
-
     def _holdings(self, holdings: Holdings) -> None:
         top = self._bottom + 5
         height = 15 * max(map(len, holdings.boxes.values())) + 3
@@ -192,14 +218,28 @@ class _Diagram:
 
     # -------------------------------------------------------------- lanes
 
-    def _stretches(self, place: int, end: float) -> Iterator[tuple[float, float, Shape]]:
-        """Yields the top, the bottom and the shape of each stretch in which a lane keeps its shape."""
-        top, shape = self._changes[0][0], self._changes[0][1][place]
-        for height, shapes in self._changes:
-            if shapes[place] != shape:
-                yield top, height, shape
-                top, shape = height, shapes[place]
-        yield top, end, shape
+    def _lanes(self) -> None:
+        for place, lane in enumerate(_LANES):
+            for top, bottom, shape in self._stretches([moment.shapes[place] for moment in self._moments]):
+                self._stroke((lane, top), (lane, bottom), shape)
+
+    def _walls(self) -> None:
+        for place, (left, right) in enumerate(pairwise(_LANES)):
+            for top, bottom, is_wall in self._stretches([moment.walls[place] for moment in self._moments]):
+                if is_wall:
+                    self._wall((left + right) / 2, top, bottom)
+
+    def _stretches(self, values: Sequence[T]) -> Iterator[tuple[float, float, T]]:
+        """Yields the top, the bottom and the value of each stretch of equal `values`, which has one for each moment."""
+        top, current = self._moments[0].top, values[0]
+        for moment, value in zip(self._moments, values, strict=True):
+            if value != current:
+                yield top, moment.top, current
+                top, current = moment.top, value
+        yield top, self._bottom, current
+
+    def _wall(self, x: float, top: float, bottom: float) -> None:
+        self._drawing.cover(x - 5, top, 10, bottom - top, "data")
 
     def _stroke(self, start: tuple[float, float], end: tuple[float, float], shape: Shape) -> None:
         if stroke := _STROKES.get(shape):
@@ -208,12 +248,15 @@ class _Diagram:
     def _legend(self, y: float) -> None:
         """Explains the marks that this diagram has."""
         drawing, events = self._drawing, self._story.events
-        shapes = {shape for _, row in self._changes for shape in row}
-        x = self._key(_MARGIN + 2, y, "time in seconds")
+        shapes = {shape for moment in self._moments for shape in moment.shapes}
+        x = self._key(_MARGIN, y, "time in seconds")
         for shape in (Shape.LEADER, Shape.CANDIDATE):
             if shape in shapes:
                 self._stroke((x, y - 9), (x, y + 2), shape)
                 x = self._key(x + 6, y, shape.value)
+        if any(any(moment.walls) for moment in self._moments):
+            self._wall(x + 2, y - 10, y + 3)
+            x = self._key(x + 11, y, "partition")
         if any(event.kind == Kind.LOST for event in events):
             self._cross(x + 2, y - 4)
             x = self._key(x + 10, y, "lost message")
@@ -224,7 +267,7 @@ class _Diagram:
     def _key(self, x: float, y: float, text: str) -> float:
         """Writes one entry of the legend, and returns where the next one begins."""
         self._drawing.text(x, y, text, "s", dim=True)
-        return round(x + text_width(text, "s") + 14)
+        return round(x + text_width(text, "s") + 10)
 
 
 def _colour_of(event: StoryEvent) -> str:

@@ -18,7 +18,7 @@ _BETWEEN_DOTS = 60
 def draw() -> Drawing:
     drawing = Drawing(
         WIDEST,
-        388,
+        0,
         "Two histories in which clerk 0 replaces the value 'old' with 'new', while clerks 1 and 2 read the key one "
         "after the other. In the first history, clerk 1 reads 'old' and clerk 2 reads 'new', which is linearizable. In "
         "the second, clerk 1 reads 'new' and clerk 2 then reads 'old', which is not linearizable.",
