@@ -39,6 +39,9 @@ LINE_LENGTH = 120
 SUBSTANTIAL = 25
 """The check for leaked solution lines ignores lines with fewer characters, since they may recur by chance."""
 
+_UNUSED_IMPORTS = "# Some of these imports are for the code that you will write.\n# ruff: noqa: F401\n"
+"""Precedes a skeleton's own `imports`. Without it, an editor that runs ruff would remove them on the first save."""
+
 Definition = ast.FunctionDef | ast.ClassDef | ast.Assign | ast.AnnAssign
 _DEFINITION = (ast.FunctionDef, ast.ClassDef, ast.Assign, ast.AnnAssign)
 _Documented = ast.Module | ast.FunctionDef | ast.ClassDef
@@ -75,6 +78,8 @@ class ModuleRules(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
         file: the module's path, as in release.toml.
         docstring: the module's docstring in the skeleton. If None, the reference's docstring is copied.
         docstrings: maps a class's name to its docstring in the skeleton. Other classes keep the reference's docstring.
+        imports: all import statements of the skeleton, including those that only the students' code will need. If
+            None, the skeleton has those imports of the reference that it uses itself.
     """
 
     file: str = ""
@@ -83,6 +88,7 @@ class ModuleRules(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
     left_out: frozenset[str] = frozenset()
     cut: Mapping[str, Cut] = {}
     docstrings: Mapping[str, str] = {}
+    imports: str | None = None
 
     def check(self) -> None:
         """Raises `UsageError` if a name is in two groups, or if a `Cut` has an invalid `part` or `todo`."""
@@ -284,7 +290,9 @@ class _Module:
         head = []
         if docstring := _docstring_for(self.tree, self.rules.docstring):
             head.append(_quoted(docstring, ""))
-        if imports := self._imports(used, exported):
+        if self.rules.imports is not None:
+            head.append(_UNUSED_IMPORTS + self.rules.imports)
+        elif imports := self._imports(used, exported):
             head.append(imports)
         if exports is not None:
             head.append(_list("__all__ = [", [f'"{name}"' for name in exports], "]", self._was_long(exports)))

@@ -140,6 +140,12 @@ def test_interface_and_what_is_given_stay_and_all_else_goes():
     assert skeleton(SOURCE, RULES, EXPORTED) == EXPECTED
 
 
+def test_imports_that_only_the_students_code_needs_replace_those_of_the_reference():
+    text = skeleton(SOURCE, changed(imports="import time\n"), EXPORTED)
+    assert "# ruff: noqa: F401\nimport time\n\n__all__" in text
+    assert "import Sequence" not in text
+
+
 def test_names_are_offered_to_other_modules_only_if_they_stay():
     assert exported_names(SOURCE, RULES, {}) == {"LIMIT", "Server"}
     assert exported_names(
