@@ -11,7 +11,7 @@ import typer
 from rich.console import Console
 
 from labrpc.errors import UsageError
-from tester.base.material import reference_root
+from tester.base.material import place_of, reference_root
 from tester.course.commands import on_os_error, say, warn
 from tester.course.rules.course_rules import load_course
 from tester.course.update.handout_headers import HANDOUTS, handout_of
@@ -27,6 +27,8 @@ from tester.instructor.semester_runs import runs_for_students
 from tester.parts import PARTS
 
 __all__ = ["register"]
+
+_ANSWERS = "docs/teaching/answers"
 
 
 def register(app: typer.Typer) -> None:
@@ -52,7 +54,8 @@ def handouts_command(
     starts at index.html. There is a PDF file for the handout of each part in your
     course, and all.pdf contains all of them. Nothing in the folder reveals a
     solution, so you can publish it. docs/teaching/handouts.md explains how to add
-    your own words.
+    your own words. The command also tells you where the answers to the handouts'
+    questions are installed.
 
     In a folder with a course.toml, OUT is the folder handouts by default. For
     example:
@@ -81,6 +84,7 @@ def handouts_command(
     say(console, f"{out / 'index.html'}: a website with {len(pages.files)} pages, which you can publish")
     if printer:
         say(console, f"{out / 'all.pdf'}: {len(printed)} handouts, each of which also has a PDF file of its own")
+    say(console, f"{place_of(root, _ANSWERS)}: the answers to the handouts' questions, which students do not get")
 
 
 def _handouts_of(parts: Iterable[str], files: Iterable[str]) -> list[str]:

@@ -20,6 +20,7 @@ from tester.base.pages.markup import Markup
 from tester.instructor.release.page_checks import leaks_in_pages
 from tester.instructor.release.release_rules import load_manifest
 from tester.instructor.release.students_tree import dead_links, front_page
+from tests.harness.docs.answers import files_with_answers
 from tests.harness.docs.documents import DOCS, ROOT
 from tests.harness.pages import IN_LIGHT_AND_DARK, Page
 
@@ -104,6 +105,7 @@ def test_the_students_site_has_exactly_their_pages(tmp_path):
     assert {page for page in pages if (ROOT / page).exists()} == {"docs/index.md", *released}
     assert "install.py" in (out / "index.html").read_text(encoding="utf-8")
     assert not {page.stem for page in out.glob("timelines/*")} & {page.stem for page in DOCS.glob("gallery/*.json")}
+    assert files_with_answers({str(file): file.read_bytes() for file in out.rglob("*") if file.is_file()}) == []
 
 
 def test_no_page_leads_students_to_a_solution_or_to_a_page_that_they_lack():
