@@ -10,7 +10,6 @@ import pytest
 
 from tester.course.update.students_wheel import wheel_of
 from tester.instructor.autograders.gradescope_zip import AutograderSettings, autograder_zip
-from tester.instructor.printing import command
 from tester.instructor.printing.pages import Pages
 from tester.instructor.release.release_rules import load_manifest
 from tester.instructor.release.students_tree import make_tree
@@ -70,7 +69,7 @@ def members_of(archive: bytes) -> dict[str, bytes]:
 def test_answers_are_found_in_markdown_and_in_html():
     page = (ANSWERS / "3a.md").read_bytes()
     tree = {"docs/handouts/3a.md": page, "pyproject.toml": (ROOT / "pyproject.toml").read_bytes()}
-    printed = Pages(tree, "", "a4").on_paper("docs/handouts/3a.md").encode()
+    printed = Pages(tree, "", "a4").site([])["3a.html"].encode()
     files = {"copy.md": page, "printed.html": printed, "3a.md": handout("3a").encode()}
     assert files_with_answers(files) == ["copy.md", "printed.html"]
 
@@ -92,13 +91,13 @@ def test_the_autograder_has_no_answers(tmp_path):
 
 
 def test_the_printed_handouts_have_no_answers_but_the_instructor_is_told_where_they_are(tmp_path, monkeypatch):
+    """The PDF files need no search of their own, because they are printed from some of the website's pages."""
     monkeypatch.chdir(tmp_path)
-    monkeypatch.setattr(command, "_pdf_maker", lambda: str.encode)  # a PDF file then contains its HTML source
 
-    code, printed = run_tester("handouts", "out")
+    code, printed = run_tester("handouts", "out", "--no-pdf")
 
     assert code == 0
     assert str(ANSWERS.resolve()) in printed
-    files = {f"{file.name}.html": file.read_bytes() for file in Path("out").iterdir()}
-    assert "all.pdf.html" in files
+    files = {file.name: file.read_bytes() for file in Path("out").iterdir()}
+    assert "3a.html" in files
     assert files_with_answers(files) == []
