@@ -57,6 +57,9 @@ PROGRAMS = DOCS / "handouts" / "programs"
 WIDTH = 100
 """Width in characters of the terminal output that the pages show."""
 
+_PICTURE_WIDTH = 80
+"""A picture is scaled to the width of the paper, so fewer characters make its text larger."""
+
 SEEDS = 60
 """How many seeds `--search` tries."""
 
@@ -195,7 +198,8 @@ def told(story: Story) -> dict[str, str]:
                 case "picture":
                     file = f"{story.name}-picture.svg"
                     title = f"Timeline of {story.test}, seed {story.seed}"
-                    made[f"handouts/{file}"] = svg(story_lines(report.story, WIDTH), width=WIDTH, title=title)
+                    lines = story_lines(report.story, _PICTURE_WIDTH)
+                    made[f"handouts/{file}"] = svg(lines, width=_PICTURE_WIDTH, title=title)
                     text = f"![{title}]({file})\n"
             made[f"{story.name}/{block.name}"] = text
     return made

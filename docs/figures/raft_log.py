@@ -49,7 +49,7 @@ def draw() -> Drawing:
     drawing.box(_x(9), 240, 3 * _CELL - 4, 34, "9, 10, 11 next", kind="plain", dashed=True, first="s")
     drawing.arrow((_x(9) + 18, 292), (_x(9) + 18, 274))
     drawing.text(_x(9) + 18, 305, "next_index[2] = 9", "m", anchor="middle")
-    drawing.text(16, 330, "violet: in the snapshot · green: given to the service", "s", dim=True)
-    drawing.text(16, 344, "blue: committed, so it stays · grey: may yet be cut off", "s", dim=True)
+    drawing.text(16, 330, "Entries 1–4 are in the snapshot, and 5–7 are applied too.", "s", dim=True)
+    drawing.text(16, 344, "Entries up to 9 are committed. 10 and 11 may yet be removed.", "s", dim=True)
     drawing.text(16, 358, "snapshot ≤ applied ≤ committed ≤ last", "s", dim=True)
     return drawing
