@@ -14,7 +14,6 @@ import forgetful_snapshot
 import forgotten_vote
 import grading_run
 import layers
-import one_put
 import one_request
 import one_rpc
 import overwritten_entry
@@ -33,7 +32,6 @@ FIGURES = (
     forgotten_vote,
     grading_run,
     layers,
-    one_put,
     one_request,
     one_rpc,
     overwritten_entry,
