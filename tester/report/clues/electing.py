@@ -396,10 +396,13 @@ def pause_between_heartbeats(run: JudgedRun) -> Iterator[Clue]:
 def _appends_of_previous_leader(run: JudgedRun, candidate: str, term: int) -> list[Message]:
     """Returns what the newest leader before `term` sent. Returns [] if there was none, or if it was `candidate`."""
     earlier_terms = [led for _, led in run.appends_by_leader if led < term]
-    leaders = [name for name, led in run.appends_by_leader if led == max(earlier_terms, default=0)]
-    if not leaders or leaders[0] == candidate:
+    if not earlier_terms:
         return []
-    return [append.message for append in run.appends_by_leader[leaders[0], max(earlier_terms)]]
+    previous_term = max(earlier_terms)
+    leader = next(name for name, led in run.appends_by_leader if led == previous_term)
+    if leader == candidate:
+        return []
+    return [append.message for append in run.appends_by_leader[leader, previous_term]]
 
 
 def _pause_before(candidacy: Message, appends: list[Message]) -> Iterator[Clue]:

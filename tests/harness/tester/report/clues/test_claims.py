@@ -17,8 +17,9 @@ from labrpc.wire.journal import Applied, Booted, Controlled, Delivered, Returned
 from tester.judge.commitment import ON_A_MAJORITY
 from tester.judge.elections import ONE_VOTE
 from tester.judge.following import KEEPS_ITS_LOG
+from tester.judge.graded_rules import STEADY_TERM
 from tester.judge.trace.journal_reader import read
-from tester.report.clues import committing, dying, leading, locking, refusing, restarting, voting, waiting
+from tester.report.clues import committing, dying, electing, leading, locking, refusing, restarting, voting, waiting
 from tester.report.clues.clue import Finder, JudgedRun
 from tests.harness.conftest import ROOT
 from tests.harness.journals import MS, journal_of, sent
@@ -77,6 +78,14 @@ def vote(term: int, last_index: int = 0) -> dict[str, Any]:
 def append(term: int, previous: int, *terms: int) -> dict[str, Any]:
     entries = [Record("Entry", {"term": entry_term, "command": "x"}) for entry_term in terms]
     return {"term": term, "prev_log_index": previous, "prev_log_term": 0, "entries": entries, "leader_commit": 0}
+
+
+def test_a_leader_of_the_candidates_own_term_is_not_taken_for_the_previous_one():
+    story = Story()
+    story.send("1", "0", APPEND, **append(0, 0))
+    story.now_ms += 2000
+    story.send("0", "1", VOTE, **vote(0))
+    assert story.clues(electing.pause_between_heartbeats, STEADY_TERM.broken("", "0")) == []
 
 
 def test_the_request_without_an_answer_is_named():
