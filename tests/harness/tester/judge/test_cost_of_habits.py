@@ -7,7 +7,7 @@ from collections import defaultdict
 
 import pytest
 
-from labrpc.base.code_rules import ENDS_AFTER_KILL
+from labrpc.base.code_rules import ENDS_AFTER_KILL, IS_IMPLEMENTED
 from labrpc.base.verdict import Verdict
 from labrpc.wire.journal import Stopped
 from tester.clusters.run import Options
@@ -28,7 +28,7 @@ from tester.judge.shard_rules import (
     ONLY_OLD_IS_OLD,
 )
 from tests.harness.solutions import plant_mutant
-from tests.safe_changes.of_kvraft import CLERK
+from tests.safe_changes.of_kvraft import CLERK, RSM
 from tests.safe_changes.of_shardkv import SHARDS
 from tests.safe_changes.of_txnkv import TRANSACTIONS
 
@@ -143,6 +143,12 @@ def test_a_thread_that_outlives_kill_fails_one_of_the_two_tests_of_shutdown(tmp_
     solution = plant_mutant("kill-wakes-nobody", tmp_path)
     assert outcome(solution, "test_rsm_restart_submit")[0] == ENDS_AFTER_KILL.name
     assert outcome(solution, "test_rsm_shutdown") == ("", {ENDS_AFTER_KILL.name})
+
+
+def test_a_kill_that_is_not_written_yet_is_named_as_such(tmp_path):
+    unwritten = "kvraft/rsm.py", "self.raft.kill()", "raise NotImplementedError"
+    solution = with_mistake(RSM, *unwritten).write([], tmp_path)
+    assert outcome(solution, "test_rsm_shutdown")[0] == IS_IMPLEMENTED.name
 
 
 ABORTS_EVERY_THIRD = (
