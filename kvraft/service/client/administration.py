@@ -127,6 +127,7 @@ class Administration:
     async def _ask_leader(self, call: Callable[[Any, float], Awaitable[Any]], timeout: float) -> Any:
         """Retries `call(stub, seconds_left)` on the presumed leader until it answers OK, and returns that answer."""
         route, deadline, detail = self._route, time.monotonic() + timeout, "no node has answered"
+        # Other calls reset the timeouts of the shared route, so this call remembers which ones were too short for it.
         expired: dict[str, float] = {}
         while (seconds := deadline - time.monotonic()) > 0:
             node = route.target
@@ -152,8 +153,9 @@ class Administration:
                     return answer
                 if answer.err != pb.WRONG_LEADER:
                     raise Refused(answer.detail)
-                detail, route.target = f"{node} is not the leader", answer.leader or node
-            route.turn_away(node)
+                detail = f"{node} is not the leader"
+                route.target = answer.leader or node
+            route.turn_away(node)  # tries the next node, unless the answer has named another as the leader
             await route.pause()
         raise Unavailable(with_fork_advice(f"no answer in time: {detail}"))
 

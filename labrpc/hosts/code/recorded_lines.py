@@ -75,18 +75,22 @@ class _Lines(ast.NodeTransformer):
         return self._statement(node) if isinstance(node, ast.stmt) else node
 
     def _definition(self, node: ast.FunctionDef | ast.AsyncFunctionDef | ast.ClassDef) -> ast.AST:
-        if node.name == "__del__":
+        if node.name == "__del__":  # the garbage collector decides when it runs, so it belongs to no call
             return node
         outer = self._function
         self._function = None if isinstance(node, ast.ClassDef) or (outer and _only_passes_on(node, outer)) else node
         node.body = self.generic_visit(ast.Module(node.body, [])).body  # type: ignore[attr-defined]
+        # `visit` has just replaced the yields of an ordinary generator, so only an asynchronous one has any left.
         if self._function and not any(isinstance(part, ast.Yield) for part in _own_nodes(node.body)):
-            enter, leave = (ast.Expr(call_node("__ran__", node, ast.Constant(mark))) for mark in (ENTER, LEAVE))
-            first = int(ast.get_docstring(node) is not None)
-            body = node.body[first:] or self._statement(ast.copy_location(ast.Pass(), node.body[0]))
-            node.body[first:] = [ast.Try([enter, *body], [], [], [leave])]
+            self._mark_entry_and_exit(self._function)
         self._function = outer
         return node
+
+    def _mark_entry_and_exit(self, function: ast.FunctionDef | ast.AsyncFunctionDef) -> None:
+        enter, leave = (ast.Expr(call_node("__ran__", function, ast.Constant(mark))) for mark in (ENTER, LEAVE))
+        first = 0 if ast.get_docstring(function) is None else 1
+        body = function.body[first:] or self._statement(ast.copy_location(ast.Pass(), function.body[0]))
+        function.body[first:] = [ast.Try([enter, *body], [], [], [leave])]
 
     def _statement(self, node: ast.stmt) -> list[ast.stmt]:
         if isinstance(node, ast.Global | ast.Nonlocal | ast.Try):

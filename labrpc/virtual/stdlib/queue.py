@@ -37,7 +37,7 @@ class Queue(HostObject):
         super().__init__()
         self.maxsize = maxsize
         self._init(maxsize)
-        self.mutex = Lock._without_stalls()
+        self.mutex = Lock._without_stalls()  # so that each operation of the queue is a single step
         self.not_empty = Condition(self.mutex)
         self.not_full = Condition(self.mutex)
         self.all_tasks_done = Condition(self.mutex)

@@ -30,14 +30,16 @@ def figure_8(stage: Stage) -> None:
 @situation("delivers replies after the leader's log has grown")
 def late_replies(stage: Stage) -> None:
     """Checks that a reply acknowledges only what its request carried, and that sending acknowledges nothing."""
-    for rounds in (1, 3):  # a call with a short timeout survives only the first; the second repeats entries
+    # After one round, even a leader whose calls time out quickly still awaits the held replies. After three, it has
+    # sent the same entry several times, and gets a reply for each.
+    for rounds in (1, 3):
         stage.lead(0, [1, 2])
         stage.catch_up([1, 2])
         stage.keep_alone(1)
         stage.send([1, 2], replies(HOLD, APPEND), rounds=rounds)
         stage.keep_alone(3)
-        stage.release(0)
-        stage.linger()
+        stage.release(0)  # the replies acknowledge one entry, but the leader's log now has three more
+        stage.linger()  # a leader that takes them for its whole log applies those three now
         stage.elect(1, [2])
         stage.agree([0, 2])  # this replaces the three entries that only server 0 has
 

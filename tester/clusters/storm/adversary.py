@@ -171,12 +171,12 @@ class Storm:
         if not self._is_over:
             raise UsageError("call rage() before settle()")
         cluster = self._cluster
-        messages = cluster.coordinator.messages
+        sent_so_far = cluster.coordinator.messages  # only these must be answered, since heartbeats never end
         calm.converge(cluster)
         then()
         self.wait_for()
         if handlers_return:
-            calm.demand_answers(cluster, messages)
+            calm.demand_answers(cluster, sent_so_far)
 
     def without_a_minority(self, work: Callable[[], object]) -> None:
         """In half of all storms, cuts a minority off during the calm, runs `work`, and reconnects the minority.

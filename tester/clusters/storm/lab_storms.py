@@ -34,6 +34,9 @@ TIME_LIMIT = 400.0
 _SIZES = (3, 3, 3, 3, 3, 5, 5, 4)
 
 _MOST_RAFT_STATE = MOST_RAFT_STATES * 1000
+_MOST_IDLE_RSM_STATE = 2000
+"""The bytes of Raft state that handout 3B allows an idle replica, for every `max_raft_state` up to 1,000."""
+
 _LONG_KEY = 250
 """The length of a long key. With such a key, even the shortest streak logs more than `_MOST_RAFT_STATE` bytes."""
 
@@ -148,10 +151,12 @@ def rsm_storm(build: Callable[..., RSMCluster], run: Run) -> None:
     def check_logs() -> None:
         submit_a_null()
         if limit > 0:
-            demand_short_logs(cluster, 2 * 1000)
+            demand_short_logs(cluster, _MOST_IDLE_RSM_STATE)
 
     servers = [cluster.server(index) for index in range(size)]
-    storm.rage(cluster, {increment: servers * 2}, themes=[*THEMES, COMEBACK], theme_work={submit_concurrently: servers})
+    clients = servers * 2  # two for each server, so that its submits overlap
+    themes = [*THEMES, COMEBACK]  # named twice, so it comes twice as often: a new leadership reuses indexes of the log
+    storm.rage(cluster, {increment: clients}, themes=themes, theme_work={submit_concurrently: servers})
     storm.settle(lambda: cluster.submit("null"))
     cluster.wait_for_counter(len(results), size)
     storm.without_a_minority(lambda: cluster.submit("null"))

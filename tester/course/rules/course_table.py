@@ -140,7 +140,9 @@ class CourseTable:
             return value
         if value.tzinfo is None:
             return in_zone(value, zone, self.at(key))
-        if value.utcoffset() and value.utcoffset() != (local := value.astimezone(zone)).utcoffset():
+        local = value.astimezone(zone)
+        is_utc = not value.utcoffset()  # UTC suits every zone, but any other foreign offset is probably a slip
+        if not is_utc and value.utcoffset() != local.utcoffset():
             raise self.wrong(
                 key,
                 f"is {value}, which is {local:%H:%M} in {zone}: its UTC offset does not match `timezone`, so remove "
