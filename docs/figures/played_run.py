@@ -68,8 +68,8 @@ class PlayedRun:
 
     def are_separated(self, one: str, other: str, event: StoryEvent) -> bool:
         """Whether a partition separates two hosts just after `event`."""
-        sides = (side for band in self._trace.bands if band.is_in_force(event.order) for side in band.sides)
-        return any((one in side) != (other in side) for side in sides)
+        bands = (band for band in self._trace.bands if band.is_in_force(event.order))
+        return any(band.separates([one, other]) for band in bands)
 
     def story(self, hosts: Sequence[str]) -> Story:
         """Returns the story of the picked events, with a lane for each of `hosts`."""
