@@ -17,14 +17,19 @@ _FULL_ENOUGH = 0.3
 
 
 class Printout(NamedTuple):
-    """A PDF file. `end` says where its text ends, as a share of the last page's height."""
+    """A document that is laid out in pages.
 
-    content: bytes
+    Attributes:
+        pdf: returns the PDF file. That takes time, which a rejected layout does not need.
+        end: where the text ends, as a share of the last page's height.
+    """
+
+    pdf: Callable[[], bytes]
     end: float
 
 
 Printer = Callable[[str], Printout]
-"""Converts HTML to PDF."""
+"""Lays out a page of HTML."""
 
 
 def pdf_files(pages: Pages, files: Sequence[str], printer: Printer) -> dict[str, bytes]:
@@ -33,7 +38,7 @@ def pdf_files(pages: Pages, files: Sequence[str], printer: Printer) -> dict[str,
     line_heights: dict[str, float] = {}
     for file in files:
         line_heights[file], made[f"{name_of(file)}.pdf"] = _fitted(pages, file, printer)
-    made["all.pdf"] = printer(pages.booklet(line_heights)).content
+    made["all.pdf"] = printer(pages.booklet(line_heights)).pdf()
     return made
 
 
@@ -45,7 +50,7 @@ def _fitted(pages: Pages, file: str, printer: Printer) -> tuple[float, bytes]:
         if tried[line_height].end >= _FULL_ENOUGH:
             break
     best = max(tried, key=lambda line_height: tried[line_height].end)
-    return best, tried[best].content
+    return best, tried[best].pdf()
 
 
 def weasy_printer() -> Printer:
@@ -68,6 +73,6 @@ def weasy_printer() -> Printer:
         last = document.pages[-1]
         # A course's own HTML may hide the mark, for example with a tag that it does not close.
         end = last.anchors[END][1] / last.height if END in last.anchors else 1.0
-        return Printout(bytes(document.write_pdf()), end)
+        return Printout(document.write_pdf, end)
 
     return printer

@@ -35,7 +35,7 @@ def pages() -> Pages:
 def course(tmp_path, monkeypatch):
     """A course's folder. In place of a PDF file, the command writes the HTML that it would convert."""
     monkeypatch.chdir(tmp_path)
-    monkeypatch.setattr(command, "weasy_printer", lambda: lambda html: Printout(html.encode(), end=1.0))
+    monkeypatch.setattr(command, "weasy_printer", lambda: lambda html: Printout(html.encode, end=1.0))
     rules = b'name = "<b>A & B</b>"\nparts = ["2B"]\ndue = 2030-10-01T23:59:00Z\ninstructor.paper = "letter"\n'
     own = {"docs/handouts/2b-ours.md": b"<!-- to do -->\n![x](2b.png)\n", "docs/handouts/2b.png": PICTURE}
     make_folder(tmp_path, {"course.toml": rules, **own})
@@ -140,7 +140,7 @@ def test_a_command_stays_in_one_line_if_it_fits(pages):
 def test_the_lines_are_spaced_so_that_the_last_page_is_not_almost_empty(pages, ends, chosen):
     def printer(html: str) -> Printout:
         [line_height] = re.findall(r'style="line-height: ([\d.]+)"', html)
-        return Printout(line_height.encode(), ends[line_height])
+        return Printout(line_height.encode, ends[line_height])
 
     made = pdf_files(with_page(pages, "text"), [OWN_PAGE], printer)
     assert made == {"ours.pdf": chosen.encode(), "all.pdf": chosen.encode()}
