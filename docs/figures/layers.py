@@ -28,8 +28,16 @@ def draw() -> Drawing:
     drawing.arrow((296, 236), (296, 186))
     drawing.text(302, 215, "journal", "s", dim=True)
 
-    drawing.box(16, 236, 368, 74, "labrpc: the simulator", "virtual time · event queue", "network · disks · journal",
-                kind="world")  # fmt: skip
+    drawing.box(
+        16,
+        236,
+        368,
+        74,
+        "labrpc: the simulator",
+        "virtual time · event queue",
+        "network · disks · journal",
+        kind="world",
+    )
     drawing.arrow((104, 310), (104, 356))
     drawing.text(110, 336, "inbox, limit", "s", dim=True)
     drawing.arrow((296, 356), (296, 310))

@@ -16,20 +16,40 @@ def draw() -> Drawing:
         "fate and queues the delivery; host 2 is stepped with it, its reply travels the same way back, and the call "
         "returns.",
     )
-    for x, first, second in ((_CALLER, "host 0", "the caller"), (_ROUTER, "coordinator", "network, queue"),
-                             (_CALLED, "host 2", "the handler")):  # fmt: skip
+    for x, first, second in (
+        (_CALLER, "host 0", "the caller"),
+        (_ROUTER, "coordinator", "network, queue"),
+        (_CALLED, "host 2", "the handler"),
+    ):
         kind = "world" if x == _ROUTER else "code"
         drawing.box(x - 55, 14, 110, 40, first, second, kind=kind)  # type: ignore[arg-type]
 
-    for x, top, bottom in ((_CALLER, 54, 68), (_CALLER, 106, 420), (_ROUTER, 54, 80), (_ROUTER, 208, 218),
-                           (_ROUTER, 256, 374), (_CALLED, 54, 224)):  # fmt: skip
+    for x, top, bottom in (
+        (_CALLER, 54, 68),
+        (_CALLER, 106, 420),
+        (_ROUTER, 54, 80),
+        (_ROUTER, 208, 218),
+        (_ROUTER, 256, 374),
+        (_CALLED, 54, 224),
+    ):
         drawing.line((x, top), (x, bottom), dashed=True)
 
     drawing.box(10, 68, 120, 38, "peers[2].call(…)", "one thread waits", kind="plain", first="m")
     drawing.arrow((130, 100), (_ROUTER - 8, 124))
     drawing.text(138, 92, "effect, at t", "s", dim=True)
-    drawing.box(_ROUTER - 62, 124, 124, 84, "Network.send", "drop? net/0->2/drop", "how late? …/jitter",
-                "number n, seed x", kind="world", first="m", rest="s")  # fmt: skip
+    drawing.box(
+        _ROUTER - 62,
+        124,
+        124,
+        84,
+        "Network.send",
+        "drop? net/0->2/drop",
+        "how late? …/jitter",
+        "number n, seed x",
+        kind="world",
+        first="m",
+        rest="s",
+    )
     drawing.box(_ROUTER - 62, 218, 124, 38, "event queue", "(due, sequence)", kind="world")
     drawing.arrow((_ROUTER + 62, 250), (_CALLED - 58, 274))
     drawing.text(_ROUTER + 66, 238, "due: t + delay", "s", dim=True)
