@@ -80,10 +80,13 @@ class Libraries:
     def is_in_package(self, file: str) -> bool:
         """Whether `file` on the real machine is code, a package's data, or a page of a web application."""
         places = tuple(place + os.sep for place in self._places)
-        path = os.path.abspath(file) + os.sep
+        absolute = _absolute(file)
+        if absolute is None:
+            return False
+        path = absolute + os.sep
         if path.startswith(places) or self._host.is_server_file(file) or real_machine.is_library(file):
             return True
-        return path[:-1] in map(os.path.dirname, self._places)  # such a folder exists, but its other files are hidden
+        return absolute in map(os.path.dirname, self._places)  # such a folder exists, but its other files are hidden
 
     def has_own(self, full: str) -> bool:
         """Whether the host has its own copies of the module's classes."""
@@ -200,6 +203,14 @@ class _Source(SourceFileLoader):
         self.execute(module, self.path)
 
 
+def _absolute(path: str) -> str | None:
+    """Returns None for a relative path if the current folder has been deleted, which a fork server may outlive."""
+    try:
+        return os.path.abspath(path)
+    except FileNotFoundError:
+        return None
+
+
 @functools.cache
 def _classified(file: str, folders: tuple[str, ...]) -> tuple[str, bool]:
     """Returns the path by which to load `file`, and whether the file belongs to the project."""
@@ -219,7 +230,8 @@ def _search(full: str, path: tuple[str, ...], project: Project) -> tuple[str | N
     if full in sys.builtin_module_names:
         return "built-in", ()
     name = full.rpartition(".")[2]
-    spec = PathFinder.find_spec(name, [os.path.abspath(os.path.join(*project.folders[:1], entry)) for entry in path])
+    folders = (_absolute(os.path.join(*project.folders[:1], entry)) for entry in path)
+    spec = PathFinder.find_spec(name, [folder for folder in folders if folder is not None])
     for finder in sys.meta_path:
         if spec is None and name == full and "editable" in finder.__module__:
             spec = finder.find_spec(full, None)
