@@ -75,4 +75,5 @@ def test_the_steps_of_handout_0_report_an_unlocked_access_around_snapshots(run_p
 
     result = run_pytest(*arguments, "-x", "--solution", str(solution), tests=str(ROOT / "tests/labs"))
 
-    result.stdout.fnmatch_lines(["*data race on *", "*called by snapshot at*", "*they cost no points*"])
+    # Depending on the run, the first race is on `self.log` in `snapshot`, or on a field that `last_index` reads.
+    result.stdout.fnmatch_lines(["*data race on *", "* snapshot at raft/raft.py:*", "*they cost no points*"])
