@@ -76,4 +76,5 @@ def test_the_steps_of_handout_0_report_an_unlocked_access_around_snapshots(run_p
     result = run_pytest(*arguments, "-x", "--solution", str(solution), tests=str(ROOT / "tests/labs"))
 
     # Depending on the run, the first race is on `self.log` in `snapshot`, or on a field that `last_index` reads.
-    result.stdout.fnmatch_lines(["*data race on *", "* snapshot at raft/raft.py:*", "*they cost no points*"])
+    access = "*read in snapshot at raft/raft.py:*" if part == "3B" else "*called by snapshot at raft/raft.py:*"
+    result.stdout.fnmatch_lines(["*data race on *", access, "*they cost no points*"])
