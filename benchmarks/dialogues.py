@@ -3,6 +3,9 @@
 `mutants` are all of 2A to 2D, each in the dialogues of its own part. `correct` are the Rafts in tests/correct. The time
 of a finding includes compiling the solution and learning its habits. Its messages are those that the server is sent.
 A broken rule of advice counts as a finding if all dialogues have been played without a harmful one.
+
+With `--suspects`, it also counts the findings whose marked lines include a line that the mutant changed, or a line of a
+function from which the mutant removed one.
 """
 
 from __future__ import annotations
@@ -17,15 +20,17 @@ import typer
 
 from tester.clusters.run import Options
 from tester.instructor import correct_designs, mutants
+from tester.instructor.matrix.report_figures import faulty_lines
 from tester.instructor.planted_changes import Planted
+from tester.judge.trace.source_lines import SourceLines
 from tester.tools.dialogues.command import RAFT_PARTS, RUNS
-from tester.tools.dialogues.search import Search
+from tester.tools.dialogues.search import Finding, Search
 
 ROOT = Path(__file__).parent.parent
 
 
-def solutions(names: list[str], half: int | None) -> Iterator[tuple[Path, str]]:
-    """The folder and the part of each solution. A planted one exists until the next is asked for."""
+def solutions(names: list[str], half: int | None) -> Iterator[tuple[Path, Planted | Path]]:
+    """Yields each solution's folder, and the solution. A planted folder exists until the next is asked for."""
     groups: dict[str, list[Planted]] = {
         "mutants": [each for each in mutants.load_all(ROOT / mutants.FOLDER) if each.part in RAFT_PARTS],
         "correct": [each for each in correct_designs.load_all(ROOT) if "2A" in each.parts],
@@ -35,7 +40,12 @@ def solutions(names: list[str], half: int | None) -> Iterator[tuple[Path, str]]:
     for each in chosen if half is None else chosen[half::2]:
         with TemporaryDirectory() as folder:
             path = each if isinstance(each, Path) else each.plant(ROOT, Path(folder, each.name))
-            yield path, getattr(each, "part", RAFT_PARTS[-1])
+            yield path, each
+
+
+def marks_the_bug(search: Search, finding: Finding, mutant: mutants.Mutant) -> bool:
+    faulty, source = faulty_lines(mutant.solution(ROOT)), SourceLines(search.sources)
+    return any(faulty.includes(line.site, source[line.site].function) for line in search.compare(finding).suspects)
 
 
 def main(
@@ -45,11 +55,12 @@ def main(
     runs: int = RUNS,
     seed: int = 1,
     shrink: bool = True,
+    suspects: bool = False,
 ) -> None:
-    found, count = [], 0
-    for folder, its_part in solutions(names, half):
+    found, marked, count = [], [], 0
+    for folder, solution in solutions(names, half):
         count += 1
-        search = Search(Options(solution=folder), part or its_part)
+        search = Search(Options(solution=folder), part or getattr(solution, "part", RAFT_PARTS[-1]))
         finding = search.find(seed, runs) or next(iter(search.advice.values()), None)
         seconds = search.cpu_s
         if finding is None:
@@ -59,11 +70,15 @@ def main(
             finding = search.shrink(finding) if shrink else finding
             found.append((seconds, search.cpu_s, finding.transcript.messages))
             result = f"seed {finding.seed}, {finding.transcript.messages} messages: {finding.verdict}"
+            if suspects and isinstance(solution, mutants.Mutant):
+                marked.append(marks_the_bug(search, finding, solution))
         print(f"{folder.name}: {seconds:.2f} s, {result}", flush=True)
     print(f"{len(found)} of {count} fail")
     if found:
         seconds, with_shrinking, messages = map(median, zip(*found, strict=True))
         print(f"medians: {seconds:.2f} CPU s, {with_shrinking:.2f} with shrinking, {messages:g} messages")
+    if marked:
+        print(f"the marked lines contain the bug for {sum(marked)} of {len(marked)}")
 
 
 if __name__ == "__main__":

@@ -41,6 +41,7 @@ __all__ = [
     "flagged_pairs",
     "pairs_in",
     "similar_line",
+    "skeleton_and_reference",
 ]
 
 LEAST = 60
@@ -169,7 +170,7 @@ def _add_part(found: list[Comparison], part: str, package: str, works: tuple[Wor
         if (other.package, other.works) == (package, works):
             found[at] = replace(other, parts=(*other.parts, part))
             return
-    found.append(Comparison((part,), package, works, *_skeleton_and_reference(package)))
+    found.append(Comparison((part,), package, works, *skeleton_and_reference(package)))
 
 
 def pairs_in(comparison: Comparison, least: int = LEAST) -> tuple[list[Pair], list[str]]:
@@ -249,7 +250,7 @@ def _imported(paths: Collection[str], files: Files) -> dict[str, bytes]:
     return {path: source for path, source in files.items() if module_of(path) in used}
 
 
-def _skeleton_and_reference(package: str) -> tuple[Files, Files]:
+def skeleton_and_reference(package: str) -> tuple[Files, Files]:
     """Returns the files of (skeleton, reference) for `package`.
 
     For one of the lab's own packages, the reference is limited to the modules that have a skeleton, and their imports.
