@@ -13,9 +13,12 @@ A writer also appends each new hash to `made.log` at once, so that the list surv
 from __future__ import annotations
 
 import contextlib
+import functools
 import hashlib
 import itertools
 import json
+import os
+import stat
 from collections.abc import Callable, Collection, Iterable
 from pathlib import Path
 from types import TracebackType
@@ -156,11 +159,11 @@ def _is_edited(file: Path, digests: Collection[str]) -> bool:
 def keep_copy(file: Path, wanted: Path) -> Path:
     """Copies `file` to the path `wanted`. If that path exists, a number is added to the name, as in `class-2.csv`.
 
-    Returns the copy's path, or raises `OSError`.
+    The copy is as private as `file`, because it contains the same grades. Returns its path, or raises `OSError`.
     """
     names = itertools.chain([wanted], (wanted.with_stem(f"{wanted.stem}-{number}") for number in itertools.count(2)))
     copy = next(name for name in names if not name.exists())
-    _write(copy, file.read_bytes())
+    _write(copy, file.read_bytes(), mode=stat.S_IMODE(file.stat().st_mode))
     return copy
 
 
@@ -168,7 +171,8 @@ def _is_inside(path: str) -> bool:
     return not {"", ".", ".."} & set(path.split("/")) and "\\" not in path and "\0" not in path
 
 
-def _write(path: Path, content: bytes) -> None:
+def _write(path: Path, content: bytes, mode: int = 0o666) -> None:
+    """Replaces `path` atomically. The new file has the permissions `mode`, without those that the umask removes."""
     with contextlib.suppress(OSError):
         if not path.is_symlink() and path.read_bytes() == content:
             return
@@ -176,7 +180,7 @@ def _write(path: Path, content: bytes) -> None:
     temporary = path.with_name(f".new-{path.name}")  # a fixed name, so that a killed process's leftover is removed
     temporary.unlink(missing_ok=True)
     try:
-        with temporary.open("xb") as file:
+        with open(temporary, "xb", opener=functools.partial(os.open, mode=mode)) as file:
             file.write(content)
         temporary.replace(path)
     except BaseException:

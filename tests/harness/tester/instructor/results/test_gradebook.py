@@ -250,6 +250,12 @@ def test_a_file_in_the_place_of_the_upload_is_kept(tmp_path):
     assert found.write(tmp_path / "book.csv") is None
 
 
+def test_the_backup_of_a_private_file_is_private(tmp_path):
+    _, found = filled(tmp_path, CANVAS, {"Jane Doe": ""})
+    (tmp_path / "book.csv").chmod(0o600)
+    assert found.write(tmp_path / "book.csv").stat().st_mode & 0o777 == 0o600
+
+
 def test_a_result_that_was_changed_by_hand_is_named_and_kept(tmp_path):
     grades, kept = graded(tmp_path / "g", {"Jane Doe": ""}), {}
     filled(tmp_path, CANVAS, {"Jane Doe": ""})  # the first gradebook adds its students to the pages
