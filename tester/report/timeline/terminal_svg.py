@@ -1,8 +1,8 @@
 """Draws terminal output as an SVG picture, for documents.
 
 The picture has its own background, follows the reader's light or dark scheme, and loads nothing. It looks right in any
-monospaced font, because every piece of text has a fixed position, and long pieces also have a fixed width. Lanes and
-arrows are shapes, because a font's own lines would leave a gap between two rows.
+monospaced font, because every piece of text has a fixed position, and long pieces also have a fixed width. Lanes,
+arrows and boxes are shapes, because a font's own lines would leave a gap between two rows.
 """
 
 from __future__ import annotations
@@ -30,7 +30,12 @@ _SHAFT = 1.2
 _DASH = 0.6
 """The part of a dashed line that is drawn."""
 
-_PARTS = re.compile(r"(?P<shape>─+|╌+|[│┃╏┊►◄])|[^\s─╌│┃╏┊►◄]+(?: [^\s─╌│┃╏┊►◄]+)*")
+_CORNERS = {"╭": (1, 1), "╮": (-1, 1), "╰": (1, -1), "╯": (-1, -1)}
+"""The directions, rightwards and downwards, in which the two arms of each corner of a box leave its cell's middle."""
+
+_SIGNS = "".join([*_LANES, *_CORNERS, "►◄"])
+_WORD = rf"[^\s─╌{_SIGNS}]+"
+_PARTS = re.compile(rf"(?P<shape>─+|╌+|[{_SIGNS}])|{_WORD}(?: {_WORD})*")
 """A shape, or words with single spaces between them. The width of a wider gap would depend on the font."""
 
 _HEAD = """<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 {width} {height}" width="{width}" height="{height}">
@@ -85,12 +90,17 @@ def _line(line: Text, number: int, console: Console) -> Iterator[str]:
 
 
 def _outline(shape: str, left: float, top: int) -> str:
-    """Returns the path of one row of a lane, of a whole shaft, or of an arrow's head."""
+    """Returns the path of one row of a lane, of a whole shaft, of an arrow's head, or of a box's corner."""
     middle = top + _LINE / 2
     if shape == "►":
         return f"M{left:.1f} {middle - 4:g}l{_CHARACTER} 4l-{_CHARACTER} 4z"
     if shape == "◄":
         return f"M{left + _CHARACTER:.1f} {middle - 4:g}l-{_CHARACTER} 4l{_CHARACTER} 4z"
+    if shape in _CORNERS:
+        rightwards, downwards = _CORNERS[shape]
+        centre = left + _CHARACTER / 2
+        across = _rectangle(centre, middle - _SHAFT / 2, rightwards * _CHARACTER / 2, _SHAFT)
+        return across + _rectangle(centre - 0.5, middle, 1, downwards * _LINE / 2)
     if shape in _LANES:
         thickness, dashes = _LANES[shape]
         x, step = left + (_CHARACTER - thickness) / 2, _LINE / dashes
@@ -103,7 +113,7 @@ def _outline(shape: str, left: float, top: int) -> str:
 
 
 def _rectangle(x: float, y: float, width: float, height: float) -> str:
-    return f"M{x:.1f} {y:.1f}h{width:.1f}v{height:.1f}h-{width:.1f}z"
+    return f"M{x:.1f} {y:.1f}h{width:.1f}v{height:.1f}h{-width:.1f}z"
 
 
 def _pieces(line: Text, console: Console) -> Iterator[tuple[str, Style]]:
