@@ -1,7 +1,8 @@
 """The releases: the files that each has stored, and its source in git's history.
 
 The archive release-VERSION.tar.xz has samples of the formats that a release introduced or extended. That release wrote
-them. HTML pages were then removed to save room, also from the gradings' table of artefacts.
+them. HTML pages were then removed to save room, also from the gradings' table of artefacts, and the absolute path of
+course.toml was replaced.
 
     0.1.0           a journal, a history, a shrunk run, an inbox, a kept failure, a grading (2), data of nodes (1)
     0.1.0-5fdf2e1   data of nodes (2), a backup, a grading with days late (2), runs of parts 1A and 5A
@@ -11,7 +12,10 @@ them. HTML pages were then removed to save room, also from the gradings' table o
     0.5.0           a kept failure with its blamed event and the times of a race; a grading with a draft from Moodle
     0.6.0           a grading that records the version of its tests and the grades that were written for an upload
     0.7.0           a grading with risks and the hash of an upload; a release.json with hashes of contents; a shrunk run
-                    and an inbox with the new timing, and the Raft that they belong to
+                    and an inbox with the new timing, and the Raft that they belong to; a shrunk situation with its
+                    Raft and its kept failure
+    0.8.0           a kept failure with a story and edits of lists; a shrunk run that ignores risks, and its Raft; a
+                    grading with its policies and a harmful risk; a release.json with default runs and a course's page
 """
 
 from __future__ import annotations

@@ -129,8 +129,9 @@ def test_it(cluster):
     assert (definitions_in(tmp_path / "old.py") == definitions_in(tmp_path / "new.py")) == is_same
 
 
-def test_the_marker_of_a_small_lab_has_its_fields(tmp_path):
-    folder = unpack("0.3.0", tmp_path)
+@pytest.mark.parametrize(("release", "lab"), [("0.3.0", "."), ("0.8.0", "lab")])
+def test_the_marker_of_a_lab_has_its_fields(tmp_path, release, lab):
+    folder = unpack(release, tmp_path) / lab
     assert_contains(json.loads(marker_in(folder).text()), json.loads((folder / "release.json").read_bytes()))
 
 
@@ -144,7 +145,7 @@ def test_a_marker_with_hashes_of_contents_tells_a_comment_from_an_edit(tmp_path)
 
 @pytest.mark.slow
 @pytest.mark.exhaustive(but=["0.3.0"])
-@pytest.mark.parametrize("release", ["0.3.0", "0.4.0", "0.5.0", "0.6.0"])
+@pytest.mark.parametrize("release", ["0.3.0", "0.4.0", "0.5.0", "0.6.0", "0.7.0"])
 def test_a_small_lab_is_updated_and_keeps_the_students_code(tmp_path, monkeypatch, release):
     source, lab = check_out(release, tmp_path / "source"), tmp_path / "lab"
     environment = {**outside_of_pytest(), "PYTHONPATH": str(source)}

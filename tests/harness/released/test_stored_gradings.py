@@ -23,7 +23,7 @@ from tester.instructor.results.results_folder import is_edited
 from tester.instructor.results.written_grades import Cell, Held, WrittenGrades, is_written_file
 from tester.instructor.term.changed_tests import outdated_results
 from tester.instructor.term.facts import Facts, stored_course
-from tester.instructor.term.todays_rules import CourseFile
+from tester.instructor.term.todays_rules import _POLICIES, CourseFile
 from tests.harness.own_pytest import run_tester
 from tests.harness.released.releases import assert_contains, hand_ins_of, rows_of, unpack
 
@@ -38,6 +38,7 @@ POINTS = {
     "0.5.0/term": {"ann": "48", "bo": "45"},
     "0.6.0/term": {"ann": "48", "bo": "45"},
     "0.7.0/term": {"ann": "48", "bo": "47.5"},
+    "0.8.0/term": {"ann": "48", "bo": "49"},
 }
 """Each stored grading, with the points that its release gave."""
 
@@ -89,6 +90,7 @@ def test_the_facts_of_a_grading_are_read_field_by_field(enter, course):
     with Store(grades) as store:
         read = {**vars(Facts.load(store)), "course": stored_course(store).as_json()}
         read["course file"] = CourseFile.load(store)
+        read["policies"] = json.loads(store.fact(_POLICIES, "{}"))
         assert store.suite == stored["suite"]
     rules = json.loads(stored["course"])
     late = rules.pop("late")  # the default for parts that have no rule of their own
@@ -231,6 +233,19 @@ def test_a_term_keeps_the_cost_of_its_risks(enter):
     Path("2A/upload.csv").unlink()
     succeed("gradebook --parts 2A")
     assert column_of("2A/upload.csv", "Grade", "Full name") == {"ann": "80", "bo": "79.17"}
+
+
+def test_a_term_with_a_harmful_risk_gives_the_same_upload(enter):
+    enter("0.8.0/term")
+    Path("2A/upload.csv").unlink()
+    succeed("gradebook --parts 2A")
+    assert column_of("2A/upload.csv", "Grade", "Full name") == {"ann": "80", "bo": "81.67"}
+
+
+@pytest.mark.parametrize(("course", "runs"), [("0.7.0/term", 20), ("0.8.0/term", 4)])
+def test_a_term_keeps_the_default_runs_with_which_it_began(enter, course, runs):
+    with Store(enter(course)) as store:
+        assert stored_course(store).default_runs == runs
 
 
 def test_a_term_tells_its_upload_from_an_export(enter):
