@@ -54,7 +54,8 @@ path {{ fill: var(--ink); }}
 stroke: var(--edge)"/>
 """
 
-_COLOURS = ("red", "green", "yellow", "cyan", "magenta")
+_COLOURS = {1: "red", 2: "green", 3: "yellow", 6: "cyan", 5: "magenta"}
+"""The colours by their numbers in a terminal. Text that was read from a terminal's output has only these numbers."""
 
 
 def svg(lines: Iterable[Text], *, width: int, title: str) -> str:
@@ -66,7 +67,7 @@ def svg(lines: Iterable[Text], *, width: int, title: str) -> str:
     """
     drawn = list(lines)
     across, down = round(width * _CHARACTER) + 2 * _MARGIN, len(drawn) * _LINE + 2 * _MARGIN
-    colours = "\n".join(f".{name} {{ fill: var(--{name}); }}" for name in _COLOURS)
+    colours = "\n".join(f".{name} {{ fill: var(--{name}); }}" for name in _COLOURS.values())
     head = _HEAD.format(
         width=across, height=down, inner_width=across - 1, inner_height=down - 1, title=escape(title), colours=colours
     )
@@ -129,7 +130,9 @@ def _pieces(line: Text, console: Console) -> Iterator[tuple[str, Style]]:
 
 
 def _colour(style: Style) -> str:
-    return style.color.name if style.color is not None and style.color.name in _COLOURS else ""
+    if style.color is None or style.color.number is None:
+        return ""
+    return _COLOURS.get(style.color.number, "")
 
 
 def _classes(style: Style) -> str:

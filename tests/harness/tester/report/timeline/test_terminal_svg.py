@@ -29,3 +29,8 @@ def test_each_kind_of_lane_arrow_and_corner_has_a_shape_of_its_own() -> None:
 def test_a_shape_has_the_colour_of_its_text() -> None:
     paths = drawn("path", Text.assemble(("┃", "green"), ("──►", "bold red"), ("│", "dim")))
     assert [path.get("class") for path in paths] == ["green", "red b", "red b", "d"]
+
+
+def test_the_output_of_a_program_keeps_its_colours() -> None:
+    [label] = drawn("text", Text.from_ansi("\x1b[1;31mfailed\x1b[0m"))
+    assert label.get("class") == "red b"
