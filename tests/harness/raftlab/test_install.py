@@ -86,7 +86,7 @@ def hide_pth_files(lab: Path) -> None:
 def test_a_newcomer_pastes_handout_0_into_zsh(release, kind, old, old_then_new, tmp_path):
     lab = make_lab(release, kind, tmp_path / "C# and Raft" / "größe")
     run(lab, old / "python3", "-m", "venv", "--without-pip", ".venv")  # a first try by hand
-    set_up, _, failing, passing, _ = (
+    set_up, failing, passing, _ = (
         [command.text for command in commands_of(block)]
         for block in blocks_of(lab / "docs/handouts/0.md")
         if block.kind == "console"
