@@ -56,20 +56,23 @@ def demand_parallel(cluster, function: str) -> None:
 
 @part("1A", points=4)
 def test_maps_in_parallel(mapreduce_cluster):
-    """While one worker maps, another one does too."""
+    """Each worker's first call to `map` takes 6 s. A second worker must call `map` in that time (requirement 4)."""
     demand_parallel(mapreduce_cluster(TEXTS, reduces=1), "map")
 
 
 @part("1A", points=4)
 def test_reduces_in_parallel(mapreduce_cluster):
-    """While one worker reduces, another one does too."""
+    """Each worker's first call to `reduce` takes 6 s. A second worker must call `reduce` in that time."""
     demand_parallel(mapreduce_cluster({"all.txt": "".join(TEXTS.values())}), "reduce")
 
 
 @part("1A", points=5)
 @about(WORKERS_PAUSE)
 def test_no_task_twice(mapreduce_cluster):
-    """Nothing fails, so each file is mapped once and each key is reduced once, though the job takes long."""
+    """Nothing fails, so each file is mapped once and each key is reduced once, although each task takes 9 s.
+
+    Idle workers must pause between their requests (requirement 8).
+    """
     cluster = mapreduce_cluster(TEXTS, reduces=2, stalls="steps", latency=0)
     cluster.sleep(SLOW)
     workers = [cluster.worker(map_takes=9, reduce_takes=9) for _ in range(5)]
@@ -121,7 +124,7 @@ def lose_one_task_repeatedly(cluster) -> None:
 @part("1A", points=5)
 @about(WORKER_CRASH)
 def test_workers_crash_and_stall(mapreduce_cluster):
-    """Workers crash or stall at drawn moments, and new ones come."""
+    """Eight workers crash between any two of their requests, or stall for up to 20 s, and new workers join."""
     cluster = mapreduce_cluster(TEXTS, reduces=2)
     random, worker = cluster.random, ""
     for _ in range(4):

@@ -119,7 +119,11 @@ def test_group_joins(shard_cluster):
 
 @part("5A", points=3)
 def test_moved_shards_are_freed(shard_cluster):
-    """After a move, the snapshots of two groups together are hardly larger than that of one was."""
+    """After a move, the snapshots of two groups together are hardly larger than that of one was.
+
+    The test adds up the sizes of the largest snapshot in each group, and compares the sum with the size of a snapshot
+    from before the move (requirement 11).
+    """
     cluster = shard_cluster(max_raft_state=MAX_RAFT_STATE)
     clerk = cluster.clerk()
     values = {key_in(shard): "".join(f"{cluster.random.below(1 << 60):015x}" for _ in range(600)) for shard in SOME}
@@ -208,7 +212,7 @@ def test_all_groups_restart(shard_cluster):
 
 @part("5A", points=2)
 def test_groups_answer_while_others_are_down(shard_cluster):
-    """A group needs no other group, not even the one that it got its shards from."""
+    """A group serves gets and puts without any other group, even the one that it got its shards from."""
     cluster = shard_cluster()
     cluster.start_group(2)
     keys = Keys(cluster, [7, 11])
@@ -223,7 +227,8 @@ def test_groups_answer_while_others_are_down(shard_cluster):
 def test_shards_answer_while_others_move(shard_cluster):
     """A change is stuck, since the new group has not started. The shards that stay answer gets and puts.
 
-    Another change is stuck for 30 s. The controller and a clerk keep waiting, and the shard stays frozen.
+    Two puts and two gets may take 20 s in total (requirement 9). Another change is stuck for 30 s. The controller and a
+    clerk keep waiting, and the shard stays frozen.
     """
     cluster = shard_cluster()
     keys = Keys(cluster, SOME)
@@ -464,5 +469,10 @@ def test_requests_come_again(shard_cluster):
 @part("5A", points=5)
 @about(SHARD_MOVED)
 def test_shard_storm(shard_cluster, lab_run):
-    """A storm while one controller moves the shards that clerks use."""
+    """A storm while one controller moves the shards that clerks use.
+
+    As in all storms of parts 5 and 6, the groups' servers suffer the same faults as in part 4A. The controller and the
+    configuration store suffer only the faults of clients, so they never crash. After the faults stop, the change in
+    progress must finish.
+    """
     shard_storm(shard_cluster, lab_run)

@@ -1,4 +1,9 @@
-"""Part 5B: groups and controllers fail in the middle of a change."""
+"""Part 5B: groups and controllers fail in the middle of a change.
+
+Some tests disconnect a controller at a chosen request, such as its third, and that request is lost. All attempts to
+send the same `freeze`, `install` or `delete` request count as one request, but every request to the configuration store
+counts separately.
+"""
 
 from __future__ import annotations
 
@@ -119,7 +124,10 @@ def test_groups_restart_in_a_change(shard_cluster):
 @part("5B", points=15)
 @about(RECOVERY, ONLY_OLD_IS_OLD)
 def test_controller_dies_at_each_request(shard_cluster):
-    """A controller dies before its first request, the next one before its second, and so on, while clerks go on."""
+    """A controller dies before its first request, the next one before its second, and so on, while clerks go on.
+
+    The test ends when a controller completes its change without being interrupted, or after 59 rounds.
+    """
     cluster = shard_cluster()
     cluster.start_group(2)
     keys = Keys(cluster, MOVING)
@@ -144,5 +152,9 @@ def test_controller_dies_at_each_request(shard_cluster):
 @part("5B", points=5)
 @about(RECOVERY, SHARD_DELETED, REPEATED_MOVE, NO_STRAY_REQUEST)
 def test_recovery_storm(shard_cluster, lab_run):
-    """A storm that also crashes the controller. Its successor recovers, and goes on."""
+    """A storm that also crashes the controller. Its successor recovers, and goes on.
+
+    At the end, the current configuration must not be older than the latest one that a controller has reported as
+    published. If the current configuration is newer, some controller must have been asked to publish it.
+    """
     shard_storm(shard_cluster, lab_run, they_fail=True)

@@ -1,4 +1,8 @@
-"""Part 5C: several controllers are at work at once."""
+"""Part 5C: several controllers are at work at once.
+
+The tests count a controller's requests as in part 5B, including those of `recover`. Instead of dropping a request, they
+sometimes drop the configuration store's reply to a `put` request, so that the controller's `put` call may return MAYBE.
+"""
 
 from __future__ import annotations
 
@@ -138,6 +142,8 @@ def overtake(cluster, keys: Keys, step: int, later) -> bool:
     """A new controller is cut off at `step` of recovering and moving a shard. Returns whether it got that far.
 
     Meanwhile its successor moves the shard to each group of `later(its group, the group that it was meant for)`.
+    If the first controller's configuration is still unpublished after the successor has called `recover`, the successor
+    publishes a different configuration with the same number. The first controller's `change_to` must then return False.
     """
     home = cluster.configuration.shards[SHARD]
     target = home % len(cluster.configuration.groups) + 1
@@ -224,5 +230,8 @@ def test_controller_returns_at_each_request(shard_cluster):
 @part("5C", points=5)
 @about(RECOVERY)
 def test_controllers_storm(shard_cluster, lab_run):
-    """A storm while three controllers change the configuration, crash and recover at the same time."""
+    """A storm while three controllers change the configuration, crash and recover at the same time.
+
+    `current` may return only configurations that some controller was asked to publish.
+    """
     shard_storm(shard_cluster, lab_run, controllers=3, they_fail=True)

@@ -1,4 +1,9 @@
-"""Part 6A: transactions commit wholly or not at all, across groups. No clerk dies, and no shard moves."""
+"""Part 6A: transactions commit wholly or not at all, across groups. No clerk dies, and no shard moves.
+
+Some tests of parts 6A and 6B run a transaction many times, and interrupt it one message later each time. They skip
+repeated messages, and replies whose `err` field is WRONG_LEADER or WRONG_GROUP. A test tries at most 39 requests from
+the clerk, 39 replies, and 39 messages between groups, and fails if it cannot interrupt any transaction (requirement 8).
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,8 @@
-"""Part 6B: clerks die or pause in the middle of a commit, and shards move while keys are locked."""
+"""Part 6B: clerks die or pause in the middle of a commit, and shards move while keys are locked.
+
+The locks of an interrupted transaction may delay another clerk by at most 10 s (requirement 1). The tests repeat that
+clerk's operation, with pauses of 0.2 s, until the result is OK, MAYBE or COMMITTED.
+"""
 
 from __future__ import annotations
 

@@ -21,6 +21,8 @@ from tester.clusters.situations.stage import NotReached, Stage
 __all__ = ["Hold", "each_place"]
 
 _MOST_PLACES = 24
+"""A script is repeated for at most this many places."""
+
 _UNTIL_RELEASED = 60.0
 
 
