@@ -2,6 +2,10 @@
 
 A step is one execution of a statement. Edges lead back from a step to the earlier steps that caused it to run, or that
 supplied the values which it read.
+
+The graph follows data through messages, gRPC, TCP and saved state, but not through files, datagrams, or sockets that an
+event loop reads. It leads from an `except` clause to the line that raised, and from a thread that waited to the thread
+that woke it. There is no edge to a waker if the thread did not have to wait, or if it is an `asyncio` task.
 """
 
 from __future__ import annotations

@@ -4,6 +4,8 @@
 2. the step that made the blamed event or raised the exception, and the one that the first clue names
 3. the steps that wrote what those steps read, or that woke them (writers.py)
 4. the places where work stopped: a wait, a reply or a message of `apply_ch` that led to nothing
+
+In parts 5 and 6, calls in `kvraft` come last, because every request passes through them.
 """
 
 from __future__ import annotations

@@ -2,6 +2,10 @@
 
 Only replicated fields are compared. A field counts as replicated if the state machine's `do_op` changes it and some
 code reads it. Other fields may differ, such as a server's number, its waiting requests and its statistics.
+Floats are ignored.
+
+Replicas can be compared only during the recorded part of the run, and only if the request that `do_op` executes is an
+object inside the applied command. If their states are large, they are compared at only some indices, to save time.
 """
 
 from __future__ import annotations
