@@ -149,7 +149,10 @@ def effects(run) -> range:
 
 @part("1A", points=6)
 def test_crash_at_each_effect(mapreduce_cluster, lab_run):
-    """The only worker crashes after its first request; in the next job after its second, and so on."""
+    """The only worker crashes after its first request; in the next job after its second, and so on.
+
+    On the real clock, the test tries only every fifth of these crashes, because each job takes 10 s.
+    """
     for effect in effects(lab_run):
         cluster = mapreduce_cluster(SHORT, reduces=2)
         victim = cluster.worker()
