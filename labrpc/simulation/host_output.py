@@ -3,6 +3,9 @@
     an incarnation's first MiB --> the journal          a host's last MiB --> `with_last_output`, for reports
 
 A journal cannot forget an event, because verdicts refer to events by their numbers. So the later output waits here.
+
+Of a long file, only the beginning and the end are kept too. A host accepts at most 1 MiB of output in 0.1 s of virtual
+time. During grading, only an incarnation's first MiB of output and files together is kept.
 """
 
 from __future__ import annotations

@@ -1,4 +1,20 @@
-"""Decides which node a client asks, how long it waits for an answer, and how long it pauses while no node leads."""
+"""Decides which node a client asks, how long it waits for an answer, and how long it pauses while no node leads.
+
+A client abandons an attempt if the node gives neither an answer nor a sign of life within a time limit. Clients in
+other languages can follow the same rules for that limit:
+
+1. The limit is three times the node's estimated response time, but at least 0.5 s and at most 4 s.
+2. To estimate the response time, measure how long the node takes to accept a stream or a watch, to reply to `Status`,
+   and to answer a request. Do not measure a request if a sign of life arrived while you were waiting for its answer. If
+   a measured time is longer than the estimate, it becomes the new estimate. If it is shorter, average the two.
+3. Double a node's limit each time that it expires, up to 4 s. A node that has never responded gets the longest limit of
+   any node.
+4. Return to the normal limit when that node or the leader answers. For 2 s after a node has stopped responding, an
+   answer from a follower also resets the silent node's limit, because longer waits for a dead leader would delay the
+   failover.
+
+Watches and administrative calls use the same limits, and contribute to the same estimates.
+"""
 
 from __future__ import annotations
 
