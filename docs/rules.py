@@ -1,4 +1,4 @@
-"""Writes rules.md, the page that lists every rule, from the rules' declarations: python docs/rules.py."""
+"""Writes rules.md, the page that lists the rules for students, from the rules' declarations: python docs/rules.py."""
 
 from __future__ import annotations
 
@@ -35,6 +35,9 @@ SECTIONS = {
 }
 """Heading -> the modules that declare its rules."""
 
+NOT_ABOUT_THE_CODE = {"old", "run-completed"}
+"""Rules that describe the autograder and its files. No submission can violate them, so the page leaves them out."""
+
 _INTRODUCTIONS = {
     "Raft: rules that only dialogues check": (
         "[Dialogues](guides/hunting.md#dialogues) are not graded, so these rules never cost points."
@@ -60,21 +63,19 @@ The *from* column gives the first part in which a rule can cost points, unless t
 example, an unsaved vote is a warning in part 2A, but fails the tests of part 2C. A test that belongs to no part, such
 as one that you write yourself, checks the rules of all parts, but accepts a Raft that never saves anything.
 
-Leaving a feature out never earns more points than attempting it, because a test fails if its *subject*, the situation
-that it was written to check, never occurs. For example, a test of snapshots fails if your code creates no snapshot.
-Before it fails for this reason, the test takes extra steps to cause the situation. A test's `@about` decorator lists
-its subjects.
+A test also fails if its *subject*, the situation that it was written to check, never occurs. Before it fails for this
+reason, the test takes extra steps to cause the situation. A test's `@about` decorator lists its subjects.
 """
 
 _RISKS = """## Risks
 
 Most safety rules observe *harm*, such as two servers that apply different commands. The rules in this table observe
 only a *risk*. For example, an unsaved vote does harm only if the server crashes and then votes again. A risk fails the
-test, but [costs fewer points](grading.md#points) if the run passes when it is repeated without these rules. If the
-repetition fails, you lose all the points of the run, so the report explains that failure and only mentions the risk.
-The failure may follow from the risk or from another bug. If the risk is of a kind that can cause it, the report also
-shows the calls behind the risk. To replay or shrink the failure, add `--ignore-risks`, as the report's command does. A
-repetition that exceeds the time limit earns no points either. Runs with `--clock real` or `--shrink` are not repeated.
+test, but [costs fewer points](grading.md#points) if the run passes when it is repeated without these rules.
+
+If the repetition fails or exceeds the time limit, you lose all the points of the run, so the report explains that
+failure. The failure may follow from the risk or from another bug. To replay or shrink it, add `--ignore-risks`, as the
+report's command does. Runs with `--clock real` or `--shrink` are not repeated.
 
 | rule | tests in which it costs all the points |
 |---|---|"""
@@ -117,7 +118,8 @@ def page() -> str:
         first = len(listed)
         for module in map(importlib.import_module, modules):
             for name, rule in vars(module).items():
-                if isinstance(rule, Rule) and name in module.__all__ and rule not in listed:
+                is_declared_here = isinstance(rule, Rule) and name in module.__all__
+                if is_declared_here and rule not in listed and rule.name not in NOT_ABOUT_THE_CODE:
                     listed.append(rule)
         lines += [*_table(listed[first:]), ""]
     lines.append(_RISKS)

@@ -26,8 +26,7 @@ GENERAL = "0"
 FIRST_PART = {"linearizable": "3A"}
 """Rules that are declared without a part, because other projects use them too, but that only some parts check."""
 
-NOT_ABOUT_THE_CODE = {"old", "run-completed"}
-"""Rules that describe the autograder and its files, so that no submission can violate them."""
+RULES_PAGE = runpy.run_path(str(ROOT / "docs" / "rules.py"))
 
 _ITEM = re.compile(r"^\d+\. .*(?:\n+ +\S.*)*", re.MULTILINE)
 _COMMENT = re.compile(r"\S <!-- rules: ([^>]+?) -->\Z")
@@ -36,7 +35,7 @@ _COMMENT = re.compile(r"\S <!-- rules: ([^>]+?) -->\Z")
 @functools.cache
 def declared_rules() -> dict[str, Rule]:
     """Returns the rules on the page of rules by the names of their constants, except those of the ungraded tools."""
-    sections = runpy.run_path(str(ROOT / "docs" / "rules.py"))["SECTIONS"]
+    sections = RULES_PAGE["SECTIONS"]
     modules = [name for names in sections.values() for name in names if not name.startswith("tester.tools.")]
     found = (item for module in modules for item in vars(importlib.import_module(module)).items())
     return {name: rule for name, rule in found if isinstance(rule, Rule)}
@@ -74,7 +73,7 @@ def rules_that_cost_points(part: str) -> set[str]:
     for rule in rules.values():
         if scope.requires(rule) and FIRST_PART.get(rule.name, rule.part) in ("", part):
             costly.add(rule)
-    return {rule.name for rule in costly} - NOT_ABOUT_THE_CODE
+    return {rule.name for rule in costly} - set(RULES_PAGE["NOT_ABOUT_THE_CODE"])
 
 
 def read_handouts() -> dict[str, str]:
