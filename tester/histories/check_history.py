@@ -283,7 +283,7 @@ def check_history_command(
         _for_jepsen(
             "--keys/--no-keys",
             "Whether the :value field of each operation is a pair \\[key value], as in histories with several keys. By "
-            "default, this is inferred from the history.",
+            "default, this is assumed if the value of every call has that form.",
         ),
     ] = None,
     by_time: Annotated[
@@ -291,8 +291,8 @@ def check_history_command(
         _for_jepsen(
             "--by-time/--by-line",
             "With --by-time, the events are ordered by their :time field. With --by-line, they are ordered by their "
-            ":index field or their position in the file. By default, the command chooses the order that suits the "
-            "history.",
+            ":index field or their position in the file. By default, the :index field decides. Without that field, "
+            "the position decides, unless the times contradict it.",
         ),
     ] = None,
     failed_cas_compared: Annotated[
@@ -300,7 +300,7 @@ def check_history_command(
         _for_jepsen(
             "--failed-cas-compared",
             "If a compare-and-set operation failed without an error, assume that it found a value other than the "
-            "expected one. By default, such operations are ignored.",
+            "expected one, as the tests of the Go library porcupine do. By default, such operations are ignored.",
         ),
     ] = False,
     skip_nil_reads: Annotated[

@@ -1,7 +1,8 @@
 """Stores the detector's data about each object (its shadow), keyed by the object's `id`.
 
 An entry must be removed before its `id` is reused. Lists, dicts and cells do not support weak references, so they are
-kept alive here until nothing else refers to them.
+kept alive here until nothing else refers to them. If there are more than a hundred of them, the `__del__` method of an
+item may therefore run a few statements later than without the detector.
 """
 
 from __future__ import annotations

@@ -14,4 +14,17 @@ settings.py      reads addresses and options
 aio_channels.py, aio_servers.py   the same for `grpc.aio`
 
 The code in this package needs no locks, because the host switches threads in it only where a thread waits.
+
+These are the smaller differences from native gRPC:
+
+- In errors that gRPC itself reports, the text of `details()` and `debug_error_string()` may differ. Illegal characters
+  in metadata always give the status `INTERNAL`, whereas some versions of native gRPC raise `ValueError`.
+- A host accepts some values that native gRPC rejects: metadata and status details of 20 KB, the address `:5000`, and a
+  numeric option of 2³². It also accepts a huge timeout, such as infinity or the `time_remaining()` of a call without a
+  deadline. In native gRPC, such a timeout expires at once.
+- The context of `grpc.aio` accepts an exception in place of text in `set_details`. After a deadline, `cancelled()` and
+  `done()` are true, whereas natively they are false.
+- A repeated field also allows `+=`, `index` and `count`. Maps and repeated messages allow `copy.copy`, and maps allow
+  `copy.deepcopy`. An empty map's `get` accepts a key of the wrong type. An invalid operation may raise another type of
+  exception.
 """

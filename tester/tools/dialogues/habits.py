@@ -1,4 +1,19 @@
-"""A solution's habits: which features it implements, which requests its leader sends, and what its messages contain."""
+"""A solution's habits: which features it implements, which requests its leader sends, and what its messages contain.
+
+The tester adapts the dialogues to these habits:
+
+- If a Raft raises `NotImplementedError` somewhere, or saves nothing, the checks that need the missing feature are
+  skipped. The tester sends log entries and snapshots only if the Raft's own leader sends them.
+- If it adds a field to a message, the tester works out the field's value from the server's messages, provided that the
+  value is a constant or a familiar quantity such as the length of the log. Otherwise, the tester does not send that
+  kind of message.
+- Its leader may always send all entries up to the end of its log, or send heartbeats that refer only to entries that
+  the follower has acknowledged. The tester then does the same, because the followers may rely on this behaviour.
+- If it uses pre-votes, the tester grants them, and does not check whether an election starts too early.
+- If it ignores vote requests while it is receiving messages from a leader, it is never required to grant a vote.
+- If it sends any other kind of RPC, the tester does not answer those RPCs. It then skips the checks of timers and
+  progress, and does not check that acknowledged entries are saved.
+"""
 
 from __future__ import annotations
 
