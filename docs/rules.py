@@ -73,9 +73,9 @@ Most safety rules observe *harm*, such as two servers that apply different comma
 only a *risk*. For example, an unsaved vote does harm only if the server crashes and then votes again. A risk fails the
 test, but [costs fewer points](grading.md#points) if the run passes when it is repeated without these rules.
 
-If the repetition fails or exceeds the time limit, you lose all the points of the run, so the report explains that
-failure. The failure may follow from the risk or from another bug. To replay or shrink it, add `--ignore-risks`, as the
-report's command does. Runs with `--clock real` or `--shrink` are not repeated.
+If the repetition fails, you lose all the points of the run, so the report explains that failure. The failure may follow
+from the risk or from another bug. To replay or shrink it, add `--ignore-risks`, as the report's command does. A
+repetition that exceeds the time limit earns no points either. Runs with `--clock real` or `--shrink` are not repeated.
 
 | rule | tests in which it costs all the points |
 |---|---|"""
