@@ -62,6 +62,9 @@ def strangers(manifest: Manifest, tree: Mapping[str, bytes]) -> list[str]:
 def secret_lines(manifest: Manifest) -> dict[str, str]:
     """Returns the solution lines that students must not see. Each line is mapped to a file that contains it.
 
+    These are the lines of 25 or more characters, except those that are part of a signature, belong to a file that
+    students are given, or are listed in release.toml as a coincidental match.
+
     Raises:
         UsageError: the table [absence] of release.toml exempts a line that is not in any solution.
     """
