@@ -23,7 +23,8 @@ _BELOW = {
     """,
     "teaching/index": """
         teaching/course teaching/handouts teaching/answers/index teaching/grading-a-class teaching/uploads
-        teaching/moodle teaching/canvas teaching/gradescope teaching/github teaching/extending gallery/README
+        teaching/moodle teaching/canvas teaching/gradescope teaching/github teaching/extending
+        teaching/lab-from-a-clone gallery/README
     """,
     "teaching/answers/index": "teaching/answers/[1-9]*",
     "simulator/index": "simulator/own-cluster simulator/simulated-hosts simulator/grpc",

@@ -46,9 +46,9 @@ def test_commands_are_found_in_blocks_of_each_kind_and_in_sentences(tmp_path):
     assert commands_in(page) == ["make f"]
 
 
-@pytest.mark.parametrize("first_block", [0, 2], ids=["in a lab", "in a clone"])
-def test_the_set_up_in_powershell_has_the_same_steps(first_block):
-    posix, powershell = blocks_of(DOCS / "guides/student.md")[first_block : first_block + 2]
+@pytest.mark.parametrize("page", ["guides/student.md", "teaching/lab-from-a-clone.md"])
+def test_the_set_up_in_powershell_has_the_same_steps(page):
+    posix, powershell = blocks_of(DOCS / page)[:2]
     steps = [command.text for command in commands_of(posix)]
     # Windows PowerShell 5.1 has no &&.
     for old, new in ("python3", "py"), (" &&", ";"), (". .venv/bin/", ".venv/Scripts/"), ("/", "\\"):
