@@ -1,5 +1,7 @@
 """Estimates how much memory a server keeps: everything reachable from the server and from the globals of its code.
 
+This includes the items of unbounded queues, but not the local variables of running threads.
+
 The figure goes into the journal, so it must be the same in every process. `sys.getsizeof` is not: it depends on the
 version of Python and on what the process did before. Sizes here follow from the data alone, and are close to CPython's.
 """
