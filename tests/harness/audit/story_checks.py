@@ -24,7 +24,7 @@ _NOTES = {
 }
 """The words of a note -> the event that it must be."""
 _FAULTS = {"crashes": journal.Stopped, "is shut down": journal.Stopped, "restarts": journal.Booted}
-_FAULTED = {"disconnected": "disconnect", "paused": "pause", "resumed": "resume", "a thread is held": "hold"}
+_FAULTED = {"disconnected": "disconnect", "paused": "pause", "resumed": "resume", "a thread may be held": "hold"}
 _ROLE = re.compile(r"(?:acts as )?(leader|candidate|asks for votes|follower|receives),? term (\d+)")
 _METHODS = {"leader": ("append_entries", "install_snapshot"), "candidate": ("request_vote",)}
 
