@@ -37,7 +37,7 @@ from tester.instructor.matrix.run_missing import run_missing
 from tester.instructor.mutants import Mutant
 from tester.parts import ELECTIVE
 
-__all__ = ["TuneRunsRequest", "is_held_out", "register", "tune_runs"]
+__all__ = ["COMPARED_RUNS", "Campaign", "TuneRunsRequest", "is_held_out", "register", "tune_runs"]
 
 
 @dataclass(frozen=True)
@@ -113,7 +113,7 @@ _LEAST_ELECTIVE_RUNS = 5
 _TUNING_SEEDS = range(1, FULL_RUNS + 1)
 _HELD_OUT_SEEDS = range(1001, 1001 + FULL_RUNS)
 _TIMED_SEED = 1
-_COMPARED_RUNS = (3, 5, FULL_RUNS)
+COMPARED_RUNS = (3, 5, FULL_RUNS)
 
 _SANDBOXED_WORKER = "tester.course.runs.worker"
 _FILES = {WORKER: RESULTS, _SANDBOXED_WORKER: RESULTS.with_name("sandboxed.jsonl")}
@@ -142,7 +142,7 @@ def tune_runs(out: Console, err: Console, request: TuneRunsRequest) -> int:
     if request.out == STDOUT:
         out = err
     chosen = chosen_mutants(request.folder or reference_root() / mutants.FOLDER, [], request.part or [])
-    campaign = _Campaign(err, [mutant for mutant in chosen if not mutant.survives], request.workers)
+    campaign = Campaign(err, [mutant for mutant in chosen if not mutant.survives], request.workers)
     try:
         tuning = _tune(campaign, request.share)
     except _Stopped:
@@ -181,7 +181,7 @@ class _Tuning:
     caught: set[str]
     caught_by_equal_runs: dict[int, set[str]]
 
-    def table(self, campaign: _Campaign) -> dict[str, TunedPart]:
+    def table(self, campaign: Campaign) -> dict[str, TunedPart]:
         """Returns the figures of each part."""
         table = {}
         for part, tests in campaign.tests.items():
@@ -196,7 +196,7 @@ class _Tuning:
         return table
 
 
-def _tune(campaign: _Campaign, share: float) -> _Tuning:
+def _tune(campaign: Campaign, share: float) -> _Tuning:
     """Chooses the numbers of runs for the budget `share`, and tries them. Raises `_Stopped` after Ctrl-C."""
     least: dict[str, int] = {}
     core: list[str] = []
@@ -211,11 +211,11 @@ def _tune(campaign: _Campaign, share: float) -> _Tuning:
     # Only the core parts are charged to the budget, unless all the chosen parts are elective.
     runs = allocate(model, cpu_s, least=least, most=FULL_RUNS, share=share, budgeted=core or least)
     caught = campaign.caught(runs)
-    by_equal_runs = {count: campaign.caught(dict.fromkeys(runs, count)) for count in _COMPARED_RUNS}
+    by_equal_runs = {count: campaign.caught(dict.fromkeys(runs, count)) for count in COMPARED_RUNS}
     return _Tuning(runs, model, cpu_s, caught, by_equal_runs)
 
 
-class _Campaign:
+class Campaign:
     """Takes the measurements for `tester tune-runs`.
 
     Each method uses cached results where it can, makes the remaining runs, and may raise `_Stopped`.
