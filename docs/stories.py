@@ -1,14 +1,12 @@
 """Writes generated parts of the pages in docs: the output of runs that they tell.
 
     python docs/stories.py              write all pages (make stories)
-    python docs/stories.py --readme     write only the README
     python docs/stories.py --check      exit with 1 if a page is out of date
     python docs/stories.py --search     for a story whose run now passes: find a new seed, and print it for stories.toml
 
 stories.toml defines each story. A page marks the place of a part with two comments:
 
     <!-- story: NAME/BLOCK -->  ...  <!-- end -->
-    <!-- demo: report -->  ...  <!-- end -->     in the README
 
 The text around a block is written by hand: read it again after runs have changed. A test checks that each time that it
 names, such as `0.123`, is in a block of its page.
@@ -36,10 +34,9 @@ from tester.clusters.run import Options, Run
 from tester.engine.attempt import Attempt, attempt
 from tester.engine.graded import GradedTest, graded_test, tests_in
 from tester.instructor import mutants
-from tester.instructor.matrix.report_figures import printed_report
 from tester.report.failures.evidence import Evidence
 from tester.report.failures.report import Report
-from tester.report.failures.report_sections import story_lines, title_line
+from tester.report.failures.report_sections import story_lines
 from tester.report.failures.second_run import second_run
 from tester.report.failures.short_report import short_report
 from tester.report.story.listing import listing_of
@@ -63,7 +60,7 @@ _PICTURE_WIDTH = 80
 SEEDS = 60
 """How many seeds `--search` tries."""
 
-_PLACE = re.compile(r"(<!-- (?:story|demo): ([\w./-]+) -->\n).*?(<!-- end -->)", re.DOTALL)
+_PLACE = re.compile(r"(<!-- story: ([\w./-]+) -->\n).*?(<!-- end -->)", re.DOTALL)
 _GAP = "…"
 _TIME = re.compile(r" *(\d+\.\d{3}) ")
 _NO_TIME = " " * 8
@@ -261,27 +258,6 @@ def _console(command: str, lines: Sequence[str]) -> str:
 # ------------------------------------------------------------------ pages
 
 
-def readme() -> dict[Path, str]:
-    """The README -> its text, with the whole report of the demo's failure, and a picture of logs."""
-    solution = mutants.find(ROOT / mutants.FOLDER, "double-vote").solution(ROOT)
-    test = graded_test("test_many_elections")
-    report = printed_report(solution, test, "--seed=2", planted_in=".raftlab/demo/double-vote")
-    if not report:
-        raise UsageError(f"the demo's mutant passes {test.name} with seed 2")
-    made, page = {"report": f"```text\n{report}\n```\n"}, ROOT / "README.md"
-    made["logs"] = _picture(next(story for story in load_stories() if story.name == "no-consistency-check"))
-    return {page: _PLACE.sub(lambda place: _filled(place, made), page.read_text(encoding="utf-8"))}
-
-
-def _picture(story: Story) -> str:
-    with _failing(story) as ended:
-        picture = Report.of(Evidence(ended.run, ended.error, story.test)).picture
-    if picture is None:
-        raise UsageError(f"story {story.name}: {story.test} with seed {story.seed} has no picture")
-    lines = (title_line(picture.title, picture.subtitle), *picture.lines)
-    return "\n".join(["```text", *(line.plain.rstrip() for line in lines), "```", ""])
-
-
 def made_files() -> dict[Path, str]:
     """File -> its text, as the code makes it today: all pages with places, and pictures.
 
@@ -333,13 +309,12 @@ def main() -> int:
     parser = argparse.ArgumentParser(description="Write what tools print into the pages of docs.")
     parser.add_argument("--check", action="store_true", help="compare only")
     parser.add_argument("--search", action="store_true", help="look for seeds only")
-    parser.add_argument("--readme", action="store_true", help="only the README")
     options = parser.parse_args()
     if options.search:
         _search()
         return 0
     changed = 0
-    for file, text in (readme() | ({} if options.readme else made_files())).items():
+    for file, text in made_files().items():
         if not file.exists() or file.read_text(encoding="utf-8") != text:
             changed += 1
             print(f"{file.relative_to(ROOT)} {'is not what its runs show today' if options.check else 'is written'}")

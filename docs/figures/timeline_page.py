@@ -10,6 +10,7 @@ from dataclasses import replace
 from pathlib import Path
 from tempfile import TemporaryDirectory
 
+from demo_report import MISTAKE, SEED, TEST
 from playwright.sync_api import ViewportSize, sync_playwright
 
 from tester.clusters.run import Options, Run
@@ -25,7 +26,6 @@ __all__ = ["photograph", "write_page"]
 
 FOLDER = Path(__file__).parent
 ROOT = FOLDER.parents[1]
-TEST, SEED, MISTAKE = "test_many_elections", 2, "double-vote"
 SIZE = ViewportSize(width=1366, height=680)
 
 

@@ -25,6 +25,7 @@ from tests.harness.docs.documents import DOCS, ROOT
 from tests.harness.pages import IN_LIGHT_AND_DARK, Page
 
 FIGURES = DOCS / "figures"
+DRAWINGS = sorted(set(FIGURES.glob("*.svg")) - {FIGURES / "demo_report.svg"})  # that one shows a terminal
 
 
 def script(folder: Path, name: str, monkeypatch: pytest.MonkeyPatch) -> ModuleType:
@@ -197,12 +198,19 @@ def test_lines_of_the_solution_are_found_in_any_kind_of_file():
 
 def test_figures_are_what_their_scripts_draw(monkeypatch):
     made = script(FIGURES, "make", monkeypatch).made_files()
-    assert {path.name for path in made} == {path.name for path in FIGURES.glob("*.svg")}
+    assert {path.name for path in made} == {path.name for path in DRAWINGS}
     old = [path.name for path, text in made.items() if path.read_text(encoding="utf-8") != text]
     assert not old, f"make figures draws {', '.join(old)} anew"
 
 
-@pytest.mark.parametrize("figure", sorted(FIGURES.glob("*.svg")), ids=lambda path: path.stem)
+def test_the_readme_shows_the_report_that_the_demo_prints(monkeypatch):
+    demo_report = script(FIGURES, "demo_report", monkeypatch)
+    assert demo_report.FILE.read_text(encoding="utf-8") == demo_report.picture(), "run: make figures"
+    first_picture = re.search(r"!\[.*?\]\((.+?)\)|<img", (ROOT / "README.md").read_text(encoding="utf-8"))
+    assert ROOT / first_picture[1] == demo_report.FILE
+
+
+@pytest.mark.parametrize("figure", DRAWINGS, ids=lambda path: path.stem)
 def test_a_figure_is_text_in_both_schemes_and_fits_a_phone(figure):
     text = figure.read_text(encoding="utf-8")
     assert "prefers-color-scheme: dark" in text
