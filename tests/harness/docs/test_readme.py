@@ -9,20 +9,11 @@ import pytest
 import typer
 
 from tester.cli import app
-from tester.engine.graded import graded_test
-from tester.instructor import mutants
-from tester.instructor.matrix.report_figures import printed_report
 from tests.harness.conftest import ROOT
 from tests.harness.solutions import plant_mutant
 
 QUALITY = "docs/about/quality.md"
-
-
-def test_the_readme_shows_the_whole_report_of_the_demo():
-    solution = mutants.find(ROOT / mutants.FOLDER, "double-vote").solution(ROOT)
-    test = graded_test("test_many_elections")
-    report = printed_report(solution, test, "--seed=2", planted_in=".raftlab/demo/double-vote")
-    assert f"```text\n{report}\n```" in (ROOT / "README.md").read_text(), "run: python docs/stories.py --readme"
+SPEED = "docs/about/speed.md"
 
 
 @pytest.mark.exhaustive
@@ -72,45 +63,51 @@ def table_rows(page: str, heading: str) -> list[list[str]]:
     return [[cell.strip() for cell in row.split("|")[1:-1]] for row in table.strip().splitlines()[2:]]
 
 
-def summary_row(anchor: str) -> list[str]:
-    """Returns the row of the summary of quality whose question links to `anchor`."""
-    [row] = [row for row in table_rows(QUALITY, "How good the tests are") if f"(#{anchor})" in row[0]]
-    return row
+def headline(name: str) -> str:
+    """Returns the README's point about how well raftlab works that begins with the bold `name`."""
+    return section("README.md", "How well it works").split(f"- **{name}.** ")[1].partition(" - **")[0]
 
 
-def test_the_headline_counts_and_their_commits_are_those_of_their_page():
-    anchors = [
-        "real-bugs",
-        "bugs-that-their-authors-had-not-noticed",
-        "harmful-mistakes-in-raft-and-above-it",
-        "how-many-runs-are-needed",
-        "real-solutions",
-        "reports",
-    ]
-    shown = re.findall(r"(\d+ of \d+) .*?\(commits? (.+?)\)", section("README.md", "How well it works"))
-    assert shown == [(result, commit) for _, result, _, _, commit in map(summary_row, anchors)]
+def test_the_readme_gives_the_times_of_the_page_on_speed():
+    ours, mit = re.findall(r"takes? (\d+) s\b", section(SPEED, "Running the tests"))[:2]
+    assert f"takes {ours} s, compared with {mit} s" in headline("Speed")
+
+    parts = [int(seconds) for part, seconds, *_ in table_rows(SPEED, "Running the tests") if part.startswith("2")]
+    assert sum(parts) == pytest.approx(int(ours), abs=len(parts) / 2), "the table rounds each part to a second"
 
 
-def test_the_headline_figures_of_wrongly_denied_points_follow_from_the_ports():
-    ports = table_rows(QUALITY, "Raft")
-    unlisted = sum(map(int, re.findall(r"Another (\d+) ports", (ROOT / QUALITY).read_text())))
-    denied = [int(row[-1]) for row in ports if row[-1] != "0"]
-    assert summary_row("real-solutions")[1] == f"{len(denied)} of {len(ports) + unlisted}"
-    assert f"denied {min(denied)} to {max(denied)} points" in section("README.md", "How well it works")
+def test_the_readme_gives_the_bugs_that_the_default_number_of_runs_caught():
+    caught = dict(table_rows(QUALITY, "New bugs"))
+    assert f"With four runs, the tests caught {caught['4']} " in headline("Bugs found")
 
 
-def test_the_headline_figures_of_strictness_are_those_of_their_page():
-    readme = section("README.md", "How well it works")
-    passed = [row for row in table_rows(QUALITY, "Raft") if re.fullmatch(r"(\d+)/\1", row[2])]
-    lost = [100 * (int(bugs) + int(stated)) / int(tested) for *_, tested, bugs, stated, _ in passed]
-    [commit] = {row[1] for row in passed}
-    assert re.search(rf"The {len(lost)} ports [^.]* lost {min(lost):.0f} to {max(lost):.0f}% [^.]* {commit}", readme)
-    [cost] = re.findall(r"request costs (\d+) points", section(QUALITY, "The other parts"))
-    assert re.search(rf"harmless request [^.]* cost {cost} points", readme)
+def test_the_readme_gives_the_figures_about_reports():
+    page = section(QUALITY, "Reports")
+    [cited] = re.findall(r"For \d+ of the \d+ bugs", page)
+    [false] = re.findall(r"(\d+) of the reports contained a false statement", page)
+    assert cited in headline("Reports")
+    assert f"However, {false} of these" in headline("Reports")
 
 
-def test_the_headline_figures_of_speed_are_those_of_their_page():
-    place = "docs/about/speed.md", "Running the tests"
-    ours = sum(int(seconds) for part, seconds, *_ in table_rows(*place) if part.startswith("2"))
-    [(mit, commit)] = re.findall(rf"takes {ours} s\. .* take (\d+) s,.* measured at commit (\w+)", section(*place))
-    assert f"{ours} s (commit {commit}), compared with {mit} s" in section("README.md", "How well it works")
+def test_the_readme_gives_the_figures_about_real_solutions():
+    rows = table_rows(QUALITY, "Real solutions")
+    ports = sum(int(row[1]) for row in rows)
+    is_fair = all(row[-1] == "0" for row in rows)
+    assert f"Of {ports} public solutions" in headline("Fairness")
+    assert ("none lost points" in headline("Fairness")) == is_fair
+
+
+def test_the_readme_gives_the_hours_for_grading_submissions_that_poll():
+    [polling] = [row[2] for row in table_rows("docs/teaching/course.md", "How many runs") if row[0] == "The default"]
+    assert f"about {polling.replace('hours', 'CPU hours')}" in section("README.md", "Limits")
+
+
+def test_the_page_on_quality_gives_the_totals_of_the_generated_lists():
+    page = section(QUALITY, "Checks on our own code")
+    mutants = (ROOT / "benchmarks/mutant_list.md").read_text(encoding="utf-8")
+    [(planted, caught)] = re.findall(r"^\| all \| (\d+) \| (\d+) ", mutants, re.MULTILINE)
+    assert f"| {caught} of {planted}, " in page
+
+    false_alarms = (ROOT / "benchmarks/false_alarms.md").read_text(encoding="utf-8")
+    [failed] = re.findall(r"(\w+ of [\d,]+) runs failed", false_alarms)
+    assert f"| {failed}" in page
