@@ -27,5 +27,8 @@ RELEASED_TESTS = frozenset({
     # 0.7.0
     "de467c207ffa", "f46e9a4ca81c", "bc4d1be884cb", "249e65920431", "e66e26b782a2", "896f7fc56123", "b17e8a62cd4d",
     "4b48d0ce8ded", "361670978484", "df57a848a06c", "6a64265552bd", "1cc770b8a05b", "d48cbb3a9e0f",
+    # 0.8.0
+    "d05c4f429ecc", "d8ca8378b983", "6829a3f7a99a", "79d12a0f856b", "817cdd53d7c3", "04499cb2398b", "054dee822011",
+    "623983e3d9f2", "0ec11fa6bb36", "623bd7e97130", "786048b2c718", "a3c8b9dee94b", "b38a77099d38", "1653013d4583",
 })  # fmt: skip
 """The `code_hash` of each file in tests/labs, under the release that first had it."""

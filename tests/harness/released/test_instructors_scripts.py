@@ -78,22 +78,7 @@ SCRIPTS = {
 }
 """A step is the arguments of `tester`, or the files that the instructor saves."""
 
-INTENDED = {
-    # 0.6.0 dropped the rows whose grades were already there.
-    ("0.6.0", "an own list in place, twice"): {"list.csv": own(100, 60)},
-    ("0.6.0", "an own list after an appeal"): {"list.csv": own(100, 65)},
-    ("0.6.0", "Canvas after an appeal"): {"upload.csv": canvas(100, 65)},
-    # 0.6.0 took its own file for proof of an upload, and emptied it.
-    ("0.6.0", "Moodle in place, twice"): {"list.csv": moodle(ann=100, bo=60)},
-    # 0.6.0 dropped the row of that grade.
-    ("0.6.0", "an own list with a grade by hand"): {"upload.csv": own(100, 70)},
-    # 0.6.0 dropped the student's row, and with it the result of the exam.
-    ("0.6.0", "an own list with an absent student"): {"upload.csv": own(100, 60) + "cid,,,9\n"},
-    # The zeros may be a teacher's decision. 0.6.0 reported an empty file as a success.
-    ("0.6.0", "Canvas with a default grade"): {"exit code": 1},
-    # The file may overwrite a grade that was changed by hand, so a script must not upload it unseen.
-    ("0.6.0", "Canvas, filled by another tutor"): {"exit code": 1},
-}
+INTENDED: dict[tuple[str, str], dict[str, object]] = {}
 """For a release and a script, what today's code gives instead after the script's last command."""
 
 
