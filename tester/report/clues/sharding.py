@@ -84,4 +84,5 @@ def harmful_replies(verdict: Verdict, waived: Mapping[str, Verdict], texts: Mapp
     causes = [wrong_old] if wrong_old and verdict.breaks(CHANGE_SUCCEEDS, RIGHT_CONFIGURATION) else []
     causes += [wrong_ok] if wrong_ok and wrong_ok.facts["shard"] == verdict.facts.get("shard") else []
     for cause in causes:
-        yield Breach(texts[cause.rule], (cause.blamed_event,), cause.hosts, warning=cause.text)
+        earlier = [event for event in cause.events if event != cause.blamed_event]
+        yield Breach(texts[cause.rule], (cause.blamed_event, *earlier), cause.hosts, warning=cause.text)

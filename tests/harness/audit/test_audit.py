@@ -19,9 +19,12 @@ HARD_CASES = ["get-joins-one-under-way", "snapshot-and-log-saved-apart"]
 STUCK_LEADER = "applier-waits-before-it-looks"
 """The server that lacks an entry has never got a request."""
 
+WARNING_AS_A_CLUE = "old-install-obeyed"
+"""The clue is a warning that cites an earlier answer."""
+
 
 @pytest.mark.exhaustive(but=[*sample(6), *HARD_CASES])
-@pytest.mark.parametrize("mutant", sorted({*sample(20), *HARD_CASES, STUCK_LEADER}))
+@pytest.mark.parametrize("mutant", sorted({*sample(20), *HARD_CASES, STUCK_LEADER, WARNING_AS_A_CLUE}))
 def test_the_report_of_a_mutant_is_true(mutant):
     audit = audit_mutant(mutant)
 

@@ -121,7 +121,7 @@ def _answer_after_a_move(sentence, group, kind, shard, at):
     assert sentence.event(earlier).method == f"KV.{kind}"
     assert field(sentence, earlier, "err") == "OK"
     assert field(sentence, request_of(sentence, earlier), "shard") == int(shard)
-    request = request_of(sentence, sentence.events[-1])
+    request = request_of(sentence, max(sentence.events))
     assert earlier < request
     assert request in sentence.events
 
