@@ -146,6 +146,21 @@ def test_the_report_is_coloured_only_on_request(run_pytest, double_vote, monkeyp
     assert ("\x1b[" in failing(run_pytest, double_vote, *arguments).stdout.str()) is coloured
 
 
+@pytest.mark.exhaustive(but=["2"])
+@pytest.mark.parametrize("workers", ["0", "2"])
+def test_summaries_give_the_verdict_and_junit_files_have_no_colours(run_pytest, double_vote, tmp_path, workers):
+    path = tmp_path / "results.xml"
+    options = ["--seed", "2", "-k", "many_elections", "-n", workers, "--color=yes", f"--junitxml={path}"]
+
+    result = run_pytest("--solution", str(double_vote), *options)
+
+    result.stdout.fnmatch_lines(["*31m*server 2 voted for 1 and for 6*", "*FAILED* - server 2 voted*"])
+    [failure] = ElementTree.parse(path).iter("failure")
+    assert failure.get("message").startswith("server 2 voted for 1 and for 6")
+    assert "What happened" in failure.text
+    assert "#x1B" not in failure.text
+
+
 def test_runs_of_one_test_spread_over_workers(run_pytest, tmp_path):
     path = tmp_path / "results.xml"
     result = run_pytest("--runs", "8", "-n", "2", "-k", "initial", "--seed", "5", "-v", f"--junitxml={path}")
