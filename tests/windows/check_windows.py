@@ -91,7 +91,8 @@ def test_a_failure_is_found_shrunk_replayed_and_drawn(lab):
     run = ["test_many_elections", "--seed", seed, "--solution", "so wrong"]
     assert hash_line in windows(lab, "tester", "replay", *run, "-v", code=1)
     assert "shrunk" in windows(lab, "tester", "shrink", *run, "--budget", "5s")
-    assert "votes for" in windows(lab, "tester", "timeline", f"test_many_elections-seed-{seed}")
+    timeline = windows(lab, "tester", "timeline", f"test_many_elections-seed-{seed}")
+    assert len(re.findall(r"yes, term \d+ -+>", timeline)) == 2, timeline  # an arrow for each of the two votes
     assert "voted_for = " in windows(lab, "tester", "timeline", "--watch", "voted_for")
 
 
