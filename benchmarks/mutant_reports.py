@@ -24,6 +24,9 @@ from tester.instructor.matrix.report_figures import ReportFigures, ReportSummary
 
 ROOT = Path(__file__).resolve().parent.parent
 
+_LISTS = "benchmarks/mutant_list.md", "benchmarks/late_mutants.md", "docs/mutants.md"
+"""The pages that list failing runs. Only checkouts before 0.4.0 have the last one."""
+
 _ROW = re.compile(r"^\| `([\w-]+)`: .*? \| `(test_\w+)` \| seed (\d+): ", re.MULTILINE)
 
 
@@ -38,9 +41,9 @@ class Measured(NamedTuple):
 
 def catches(root: Path) -> dict[str, tuple[str, int]]:
     """Mutant -> the test and the seed that catch it in that checkout."""
-    listed = root / "benchmarks" / "mutant_list.md"
-    page = (listed if listed.exists() else root / "docs" / "mutants.md").read_text(encoding="utf-8")  # before 0.4.0
-    return {name: (test, int(seed)) for name, test, seed in _ROW.findall(page)}
+    pages = [root / name for name in _LISTS if (root / name).exists()]
+    rows = [row for page in pages for row in _ROW.findall(page.read_text(encoding="utf-8"))]
+    return {name: (test, int(seed)) for name, test, seed in rows}
 
 
 def measure(name: str, root: Path, more_seeds: int) -> Measured | None:
