@@ -10,7 +10,7 @@ from typing import NamedTuple
 
 import pytest
 
-from tester.engine.graded import graded_tests
+from tester.course.rules.grading_options import graded_here
 from tester.instructor import correct_designs
 from tester.instructor.planted_changes import ChangedSolution, Replacement
 from tests.harness.conftest import ROOT
@@ -107,7 +107,7 @@ CASES = [
     pytest.param(name, test.name, id=f"{name}-{test.name}")
     for name, promise in PROMISES.items()
     for part in promise.parts.split()
-    for test in graded_tests(part)
+    for test in graded_here(part)
 ]
 
 
