@@ -43,6 +43,8 @@ def catches(root: Path) -> dict[str, tuple[str, int]]:
     """Mutant -> the test and the seed that catch it in that checkout."""
     pages = [root / name for name in _LISTS if (root / name).exists()]
     rows = [row for page in pages for row in _ROW.findall(page.read_text(encoding="utf-8"))]
+    if not rows:
+        raise LookupError(f"{root} lists no failing run of a mutant; write the list with `make mutants`")
     return {name: (test, int(seed)) for name, test, seed in rows}
 
 

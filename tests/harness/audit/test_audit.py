@@ -7,6 +7,7 @@ from functools import partial
 
 import pytest
 
+from benchmarks.mutant_reports import catches
 from tests.harness.audit import whole_report
 from tests.harness.audit.__main__ import show
 from tests.harness.audit.checks import Audit, Check
@@ -30,6 +31,11 @@ def test_the_report_of_a_mutant_is_true(mutant):
 
     assert audit.looks
     assert audit.problems == []
+
+
+def test_a_checkout_without_a_list_of_failing_runs_is_refused(tmp_path):
+    with pytest.raises(LookupError, match="make mutants"):
+        catches(tmp_path)
 
 
 @pytest.mark.parametrize(("holds", "code"), [(True, 0), (False, 1)])
