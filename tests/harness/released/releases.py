@@ -45,7 +45,7 @@ COMMITS = {
     "0.5.0": "09193ce7cee35420b89e5806324506f28fddb176",
     "0.6.0": "3f209f7bfaabfe5690d10fd76130b1a1dda8d76a",
     "0.7.0": "57f65c5f208a6e6fdb813bb769ff10f688d00190",
-    "0.8.0": "ace8ca4d0eb4980ab609148d8741c18e424b6430",
+    "0.8.0": "60d783c1c9c2e0fe73876821fe91276e24506ab5",
 }
 """The commit of each release, the earliest first. The second release had the version number of the first."""
 
