@@ -15,10 +15,12 @@ from pathlib import Path
 from tempfile import TemporaryDirectory
 
 from labrpc.base.verdict import Verdict
-from tester.clusters.run import Options, Plan, Run
+from tester.clusters.run import Options, Plan, Run, Stretch
 from tester.instructor import mutants
 from tester.judge.trace.journal_reader import read
 from tester.judge.trace.run_elements import RunTrace
+from tester.report.state.reader import read_states
+from tester.report.state.server_states import add_recording
 from tester.report.story import listing, wording
 from tester.report.story.events import ARROWS, Story, StoryEvent, in_order
 from tester.report.story.labels import Detail
@@ -85,11 +87,14 @@ def play(steps: Callable[[Steps], None], *, mutant: str = "", store: bool = Fals
     with TemporaryDirectory() as folder:
         solution = mutants.find(ROOT / mutants.FOLDER, mutant).plant(ROOT, Path(folder)) if mutant else None
         # A test would stop at the first violation, but a figure also shows the harm that follows from it.
-        run = Run(_SEED, Options(solution=solution), plan=Plan(carries_on=True))
+        run = Run(_SEED, Options(solution=solution), plan=Plan(carries_on=True, records_code=Stretch()))
         try:
             story = new_story(run, _SERVERS, store=store, snapshots=snapshots)
             verdicts = _verdicts_of(steps, story)
             trace, warnings = read(story.cluster.journal), run.warnings
+            assert run.code_recorder is not None
+            read_states(run.code_recorder, trace)
+            add_recording(trace, run.code_recorder.recording)
         finally:
             run.close()
     if warnings:

@@ -37,8 +37,7 @@ class RaftHistory(TraceListener):
             run_trace.roles = [span for span in run_trace.roles if span is not ignored]
         if not spans or (spans[-1].role, spans[-1].term) != (state.role, state.term):
             span = RoleSpan(host, at, at, state.role, state.term, run_trace.events)
-            span.was_told, span.is_presumed = state.received_term == state.term, state.sent_term != state.term
-            span.votes = len(self.trace.won.get((server, state.sent_term), ()))
+            span.is_presumed = state.sent_term != state.term
             spans.append(span)
             run_trace.roles.append(span)
         if state.received_term <= max(state.sent_term, 0) or not state.is_up:

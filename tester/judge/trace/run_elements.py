@@ -10,6 +10,7 @@ from collections.abc import Collection, Set
 from dataclasses import dataclass, field
 from typing import Any
 
+from labrpc.analysis.recording.recording import ServerState
 from tester.judge.trace.faults import Blocks, Detail, Fault
 from tester.judge.trace.snapshot_sources import SnapshotSource
 
@@ -70,6 +71,8 @@ class Message:
     """The term that the sender must have entered, judging by this message; -1 if unknown, as for a pre-vote."""
     is_retransmitted: bool = False
     """Whether TCP, and not the program, is sending a gRPC message again. The receiver gets only one copy."""
+    is_unread: bool = False
+    """Whether this reply arrived after its call had timed out. Only a recording shows that."""
 
     @property
     def service(self) -> str:
@@ -100,12 +103,8 @@ class RoleSpan:
     order: int = 0
     last_append: int = 0
     """When the server last sent a message as a leader."""
-    was_told: bool = False
-    """Whether another server's message had brought `term` to this incarnation when the span began."""
     is_presumed: bool = False
     """Whether the server had not yet shown `term` itself when the span began."""
-    votes: int = 0
-    """How many other servers' votes for `term` had reached the server when the span began."""
 
     @property
     def shown_term(self) -> int | str:
@@ -281,6 +280,12 @@ class RunTrace:
     holdings: list[Holding] = field(default_factory=list)
     log_edits: list[LogEdit] = field(default_factory=list)
     """All changes to the servers' logs, including those made by events that are left out."""
+    states: list[ServerState] = field(default_factory=list)
+    """What the servers' own objects held, if the run was recorded; see `tester.report.state`.
+
+    Only these may be shown as a server's state. `roles`, `progress` and `log_edits` assume that its code is correct.
+    """
+    restarted_copies: list[ServerState] = field(default_factory=list)
 
     def logs_at(self, at: int) -> dict[str, tuple[list[int], int]]:
         """Returns each server's log at `at` ns, as (the term at each index from 0, the snapshot's last index)."""

@@ -8,18 +8,17 @@ The event that breaks a rule usually only announces an earlier decision, often o
     an applied snapshot               <--  the writes that installed it, and that made it
     a wait that never ends            <--  what the thread that should have ended it did instead
 
-The role, term, log, commit index and snapshot are recognised by their usual names. With other names, the report begins
-with the call that handled or created the verdict's message.
+`tester.report.state` says which fields hold the role, the term, the log, the commit index and the snapshot. If it finds
+none, the report begins with the call that handled or created the verdict's message.
 """
 
 from __future__ import annotations
 
 import ast
-import re
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Set
 from itertools import islice, takewhile
 
-from labrpc.analysis.recording.recording import Change, Recording
+from labrpc.analysis.recording.recording import Change, Recording, Variable
 from labrpc.base.verdict import Verdict
 from tester.judge.applied_commands import IN_ORDER, SAME_COMMAND, SNAPSHOT_AHEAD, SNAPSHOT_STATE
 from tester.judge.commitment import COMMIT_AFTER_CHECK, ON_A_MAJORITY, OWN_TERM
@@ -40,14 +39,7 @@ from tester.report.causes.service_reactions import handling_of_index
 from tester.report.causes.steps import Step
 from tester.report.clues.rule_groups import FALSE_LEADER
 
-__all__ = ["ROLE_FIELD", "Decisions"]
-
-ROLE_FIELD = re.compile(r"(role|state|status|is_?leader)$", re.IGNORECASE)
-_TERM = re.compile(r"^_*((current|curr?|my)_?)?term$", re.IGNORECASE)
-_COMMIT = re.compile("commit", re.IGNORECASE)
-_LOG = re.compile(r"(logs?|entries)$", re.IGNORECASE)
-_SNAPSHOT = re.compile("snap|base|included", re.IGNORECASE)
-"""The usual names of these fields."""
+__all__ = ["Decisions"]
 
 _MOST_WRITES, _FARTHEST = 4, 200
 
@@ -55,6 +47,7 @@ _MOST_WRITES, _FARTHEST = 4, 200
 class Decisions:
     def __init__(self, trace: RunTrace, verdict: Verdict, recording: Recording, graph: Dependencies) -> None:
         self._run, self._verdict, self._origins, self._graph = RaftRun(trace), verdict, recording.origins, graph
+        self._names = {variable: set(recording.attributes.get(variable, ())) for variable in Variable}
 
     def of_raft(self, action: Step | None) -> list[Step]:
         """Returns the decisions behind a verdict on Raft. `action` is the step that made the blamed event."""
@@ -68,18 +61,18 @@ class Decisions:
     def _of_an_election(self, action: Step) -> list[Step | None]:
         verdict = self._verdict
         if verdict.breaks(*FALSE_LEADER) and not verdict.breaks(NEW_INDEX):
-            return [_last_write(action, ROLE_FIELD)]
+            return [_last_write(action, self._names[Variable.ROLE])]
         if verdict.breaks(OWN_VOTE_SAVED, TERM_SAVED, STEADY_TERM, NEW_TIMEOUT):
-            return [_last_write(action, _TERM)]
+            return [_last_write(action, self._names[Variable.TERM])]
         if verdict.breaks(TIMER_RESET):  # the action is the handling of a heartbeat, and the election came later
             latest = action.of.before(len(action.of.trail))
-            return [latest and _last_write(latest, _TERM)]
+            return [latest and _last_write(latest, self._names[Variable.TERM])]
         return []
 
     def _of_a_log(self, action: Step) -> list[Step | None]:
         verdict = self._verdict
         if verdict.breaks(KEEPS_ACKNOWLEDGED, KEEPS_ITS_LOG, NEW_INDEX, ONE_ENTRY, SAME_PREFIX, TERMS_RISE):
-            return [_last_write(action, _LOG)]
+            return [_last_write(action, self._names[Variable.LOG])]
         if verdict.breaks(ON_A_MAJORITY, OWN_TERM, COMMIT_AFTER_CHECK):
             return [self._commit(action)]
         if verdict.breaks(SAME_COMMAND):
@@ -92,14 +85,15 @@ class Decisions:
 
     def _of_a_snapshot(self, action: Step) -> list[Step | None]:
         """Returns the writes with which the server installed the snapshot, and those with which its leader got it."""
-        installed = _last_write(action, _SNAPSHOT, _is_a_number)
+        names = self._names[Variable.SNAPSHOT]
+        installed = _last_write(action, names, _is_a_number)
         request = installed and installed.frame.received
         sent = self._graph.step_of(request.origin) if request else None
-        made = sent and _last_write(sent, _SNAPSHOT, _is_no_flag)
+        made = sent and _last_write(sent, names, _is_no_flag)
         # Wrong contents come from the leader, but a wrong moment does not.
         first, second = (made, installed) if self._verdict.breaks(SNAPSHOT_STATE) else (installed, made)
         beside = first.frame.steps if first else []
-        return [first, second, *(step for step in beside if any(map(_SNAPSHOT.search, step.code.changes)))]
+        return [first, second, *(step for step in beside if names & step.code.changes)]
 
     def of_wait(self, finding: Finding) -> list[Step]:
         """If `finding` names a thread that has missed its wake-up, returns what the other thread did, and the wait."""
@@ -117,7 +111,7 @@ class Decisions:
     def _commit(self, action: Step) -> Step | None:
         """Returns the write with which the commit index first reached the verdict's entry."""
         index = self._verdict.index or 0
-        commits = _changes_before(action, _COMMIT, _is_a_number)
+        commits = _changes_before(action, self._names[Variable.COMMIT], _is_a_number)
         reaching = list(takewhile(lambda change: int(change.value or 0) >= index, commits))
         return self._graph.step_of(reaching[-1 if index else 0].origin) if reaching else None
 
@@ -126,16 +120,18 @@ class Decisions:
         index = self._verdict.index or 0
         for append in reversed(self._run.appends_to(action.of.trail.host)):
             if append.accepted and append.first - 1 <= index <= append.last and append.entries:
-                return _storing_step(self._reaction_to(append.message))
+                return _storing_step(self._reaction_to(append.message), self._names[Variable.LOG])
         # A leader has made the entry itself, and may have appended others since.
-        return _last_write(action, _LOG, lambda change: change.edit is None or change.edit.first <= index)
+        return _last_write(
+            action, self._names[Variable.LOG], lambda change: change.edit is None or change.edit.first <= index
+        )
 
     def _count_of_the_last_vote(self) -> Step | None:
         """Returns the end of a candidate's handling of the last vote that was granted to it."""
         replies = [vote.reply for vote in self._run.votes if vote.granted and vote.reply and vote.reply.arrivals]
         latest = (reply for reply in replies[-1:] if reply.sender_term >= self._run.votes[-1].term - 1)
         steps = [step for reply in latest for step in self._reaction_to(reply)]
-        deciding = [step for step in steps if any(map(ROLE_FIELD.search, step.code.changes | step.code.assigns))]
+        deciding = [step for step in steps if self._names[Variable.ROLE] & (step.code.changes | step.code.assigns)]
         return next(reversed(deciding or steps), None)
 
     def _reaction_to(self, message: Message) -> list[Step]:
@@ -143,28 +139,28 @@ class Decisions:
         return [] if origin is None else self._graph.reaction_to(origin, message.target)
 
 
-def _changes_before(step: Step, name: re.Pattern[str], fits: Callable[[Change], bool]) -> Iterator[Change]:
-    """Yields the changes that Raft made to fields with such a name before `step`, the latest first."""
+def _changes_before(step: Step, names: Set[str], fits: Callable[[Change], bool]) -> Iterator[Change]:
+    """Yields the changes that Raft made to fields with one of `names` before `step`, the latest first."""
     for entry in reversed(step.of.trail[: step.position]):
         is_of_raft = type(entry) is Change and "".join(entry.origin.stack[:1]).startswith("raft/")
-        if is_of_raft and name.search(attribute_of(entry.field)) and fits(entry):
+        if is_of_raft and attribute_of(entry.field) in names and fits(entry):
             yield entry
 
 
-def _storing_step(handling: list[Step]) -> Step | None:
+def _storing_step(handling: list[Step], log_names: Set[str]) -> Step | None:
     """Returns the step of a request's `handling` that wrote to the log, or else the one that skipped the write."""
-    writes = [step for step in handling if any(map(_LOG.search, step.code.changes))]
-    skips = [step for step in handling if _guards_a_log_write(step)]
+    writes = [step for step in handling if log_names & step.code.changes]
+    skips = [step for step in handling if _guards_a_log_write(step, log_names)]
     return next(iter(writes or skips[-1:] or handling[-1:]), None)
 
 
-def _guards_a_log_write(step: Step) -> bool:
+def _guards_a_log_write(step: Step, log_names: Set[str]) -> bool:
     """Whether `step` is an `if` around a write to the log, or one that can skip such a write in its loop."""
     code = step.code
     if not isinstance(code.node, ast.If):
         return False
     blocks = [code, *code.loops] if code.may_leave else [code]
-    return any(_LOG.search(_written_by(node)) for block in blocks for node in ast.walk(block.node))
+    return any(_written_by(node) in log_names for block in blocks for node in ast.walk(block.node))
 
 
 def _written_by(node: ast.AST) -> str:
@@ -172,7 +168,7 @@ def _written_by(node: ast.AST) -> str:
         case ast.Attribute(ctx=ast.Store()):
             return node.attr
         case ast.Subscript(ctx=ast.Store() | ast.Del()) | ast.Attribute(attr="append" | "extend"):
-            return ast.unparse(node.value)
+            return attribute_of(ast.unparse(node.value))
     return ""
 
 
@@ -184,8 +180,8 @@ def _is_no_flag(change: Change) -> bool:
     return change.value not in (None, "None", "True", "False")
 
 
-def _last_write(step: Step, name: re.Pattern[str], fits: Callable[[Change], bool] = bool) -> Step | None:
-    change = next(_changes_before(step, name, fits), None)
+def _last_write(step: Step, names: Set[str], fits: Callable[[Change], bool] = bool) -> Step | None:
+    change = next(_changes_before(step, names, fits), None)
     return None if change is None else step.of.before(change.origin.step, change.origin.stack[0])
 
 

@@ -3,11 +3,11 @@
 from __future__ import annotations
 
 import re
+from collections.abc import Mapping, Sequence
 
-from labrpc.analysis.recording.recording import Change, ListEdit
+from labrpc.analysis.recording.recording import Change, ListEdit, Variable
 from labrpc.hosts.code.watched_names import VARIABLES
 from tester.report.causes.chain import Write
-from tester.report.causes.decisions import ROLE_FIELD
 from tester.report.causes.shown_calls import Call
 
 __all__ = ["writes_of"]
@@ -18,16 +18,16 @@ _UNREADABLE = re.compile(r"…|\d{10}")
 _FLOAT = re.compile(r"= -?\d+\.\d+")
 
 
-def writes_of(call: Call) -> tuple[Write, ...]:
+def writes_of(call: Call, attributes: Mapping[Variable, Sequence[str]]) -> tuple[Write, ...]:
     """Returns the last change of each field by the rows of `call`. Cutting a list says more than refilling it.
 
-    The write for which the call is shown comes last.
+    The write for which the call is shown comes last. `attributes` are those of the `Recording`.
     """
     writes: dict[str, Write] = {}
     cut: set[str] = set()
     for step in (row.step for row in call.rows):
         for change in step.changes:
-            is_own = change.origin.stack[0] in step.code.sites
+            is_own = change.origin.stack[0] in step.code.sites and _is_worth_telling(change, attributes)
             if is_own and change.field not in cut and (text := _described(change)):
                 writes[change.field] = Write(change.origin.at, step.code.site, text)
                 if change.edit is not None and change.edit.new_length < change.edit.old_length:
@@ -35,12 +35,13 @@ def writes_of(call: Call) -> tuple[Write, ...]:
     return tuple(sorted(writes.values(), key=lambda write: write.site == call.step.code.site))
 
 
-def _is_worth_telling(change: Change) -> bool:
+def _is_worth_telling(change: Change, attributes: Mapping[Variable, Sequence[str]]) -> bool:
     if change.value is None or _FLOAT.search(change.text):  # a float is the deadline of a timer
         return False
     # The diagram shows these by its changes of role, by the terms on its arrows, and by the entries that are applied.
     name = _name_of(change)
-    return not ROLE_FIELD.search(name) and VARIABLES.get(name) not in ("current_term", "last_applied")
+    is_role_or_term = name in (*attributes.get(Variable.ROLE, ()), *attributes.get(Variable.TERM, ()))
+    return not is_role_or_term and VARIABLES.get(name) != "last_applied"
 
 
 def _name_of(change: Change) -> str:
@@ -49,8 +50,6 @@ def _name_of(change: Change) -> str:
 
 def _described(change: Change) -> str:
     """Quotes the change if it is short. Returns "" if no short text would tell a reader anything."""
-    if not _is_worth_telling(change):
-        return ""
     name, edit = _name_of(change), change.edit
     if edit is not None and edit.old_length != edit.new_length:
         return _resized(name, edit)

@@ -24,8 +24,10 @@ from tester.report.failures.commands import End, KeptSeed, Root, RunName, Start,
 from tester.report.failures.find_run import KeptRun, hosts_named, load, period_ns
 from tester.report.failures.report_sections import story_lines, title_line
 from tester.report.omissions import STORY, Omissions
+from tester.report.state.server_states import add_recording
 from tester.report.story.events import Story
 from tester.report.story.listing import LAST_EVENTS, listing_of
+from tester.report.story.old_stories import without_guesses
 from tester.report.story.selection import story_of
 from tester.report.timeline.html_page import write_page
 from tester.report.timeline.pictures.choice import picture_of
@@ -133,6 +135,7 @@ def _read(found: KeptRun, err: Console, until: int | None, most_events: int) -> 
         events = journal if until is None else itertools.takewhile(lambda event: event.at <= until, journal)
         ended = round(found.failure.virtual_seconds * 1e9) if found.failure and until is None else 0
         trace = read(events, last=most_events, end=ended)
+    add_recording(trace, found.recording())
     if not trace.is_whole:
         how = "--to T shows the part before T" if trace.left_out else "`tester replay --until T` shows any moment"
         err.print(Text(f"{trace.what_is_left_out}; {how}"), soft_wrap=True)
@@ -149,8 +152,9 @@ def _explanation(found: KeptRun, trace: RunTrace, err: Console) -> tuple[Story, 
         # Earlier versions saved no story, and their calls lack what would tie them to one.
         remarked = cause.marked[:_MOST_MARKED] or _sent_in_the_term(trace, found.failure.verdict)
         story = cause.story or story_of(trace, found.failure.verdict, remarked=remarked)
+        story = without_guesses(story, trace)
     with omissions.guard("the picture"):
-        picture = picture_of(trace, found.failure.verdict)
+        picture = picture_of(trace, found.failure.verdict, story)
     for line in omissions.lines():
         err.print(Text(line), soft_wrap=True)
     return story, picture

@@ -8,6 +8,8 @@ earlier_events.py   what the verdict's event contradicts
 shown_calls.py      what the calls of the code section handled and changed
 futile_attempts.py  one round of the attempts that get nowhere
 background.py       roles, faults, and the time between the events
+roles.py            the rows about roles
+old_stories.py      stories that version 0.8.0 has saved
 listed_messages.py  the arrows of a listing
 wording.py          the text of each event
 """

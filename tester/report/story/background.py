@@ -2,22 +2,26 @@
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Collection, Iterator, Sequence
 from itertools import pairwise
 
 from labrpc.base.host_names import group_of
+from tester.base.text import listed
 from tester.judge.trace.message_text import kind_of
-from tester.judge.trace.run_elements import Band, Message, Note, RoleSpan, RunTrace
+from tester.judge.trace.run_elements import Band, Message, Note, RunTrace
 from tester.report.causes.named_events import last_interruption
 from tester.report.story import wording
 from tester.report.story.draft import Draft
 from tester.report.story.events import ARROWS, Kind, StoryEvent, in_order
-from tester.report.story.lanes import LaneStates
+from tester.report.story.roles import RoleChange
 
-__all__ = ["add_faults", "add_roles", "folds"]
+__all__ = ["add_faults", "add_roles", "folds", "move_overtaken_arrows"]
 
 _FOLDED_NS = 250_000_000
 """A longer time between two events gets a row of its own."""
+
+_FILLINGS = {"heartbeat": "heartbeat", "append": "append", "snapshot": "snapshot", "vote": "vote request"}
 
 
 # ------------------------------------------------------------------ faults
@@ -115,44 +119,63 @@ def _remove_replaced_ends(draft: Draft) -> None:
 # ------------------------------------------------------------------ roles
 
 
-def add_roles(draft: Draft, states: LaneStates, suspects: Collection[str]) -> None:
+def add_roles(draft: Draft, suspects: Collection[str]) -> None:
     """Adds each change of role that a later event of the same server depends on, and the newest leader."""
     events = sorted(draft.events, key=in_order)
-    boots = {note.order for note in draft.trace.notes if note.kind == "boot"}  # a restart has an event of its own
-    for span in _new_roles(events, states, suspects):
-        if span.order not in boots:
-            draft.add(wording.role_event(draft.trace, span))
-    for span in _newest_leader(draft, suspects, events[0].at):
-        if span.order >= events[0].order:
-            draft.add(wording.role_event(draft.trace, span))
+    changes = [change for change in draft.role_changes if events[0].at <= change.at <= events[-1].at]
+    for host in dict.fromkeys(change.host for change in changes):
+        times = [_time_for(draft, host, event) for event in events if host in (event.hosts or suspects)]
+        for change in _telling_changes([change for change in changes if change.host == host], times):
+            draft.add(change.event())
+    for change in _newest_leader(draft, suspects, range(events[0].at, events[-1].at + 1)):
+        draft.add(change.event())
 
 
-def _new_roles(events: Sequence[StoryEvent], states: LaneStates, suspects: Collection[str]) -> Iterator[RoleSpan]:
-    """Yields each role that a host has at one of its `events`, and did not have at the previous one."""
-    told: dict[str, RoleSpan | None] = {}
-    for event in events:
-        for host in event.hosts or suspects:
-            before = told.get(host) or states.role_at(host, events[0].order - 1)
-            # A message may change the role of its receiver, but only once it has arrived.
-            span = told[host] = states.role_at(host, event.order)
-            if span is not None and span is not before and _is_news(before, span):
-                yield span
+def _time_for(draft: Draft, host: str, event: StoryEvent) -> int:
+    """Returns when `host` met `event`. A message may change the role of its receiver, but only once it has arrived."""
+    message = draft.element(event.order)
+    if event.kind == Kind.MESSAGE and host == event.target and isinstance(message, Message):
+        return message.arrivals[0] - 1
+    return event.at
 
 
-def _is_news(before: RoleSpan | None, span: RoleSpan) -> bool:
-    """A follower's new term is no news, because its messages show that term."""
-    if span.role in ("C", "L"):
-        return True
-    return span.role == "F" and span.term is not None and before is not None and before.role == "L"
+def _telling_changes(changes: Sequence[RoleChange], times: Sequence[int]) -> Iterator[RoleChange]:
+    """Yields those of one server's `changes` that give it its role at one of `times`, or end a leadership there."""
+    for since, until in pairwise([-1, *sorted(times)]):
+        between = [change for change in changes if since < change.at <= until]
+        # Without this row, a server that is elected twice would seem to have been the leader all the time.
+        if between and between[0].old_role == "L":
+            yield from [change for change in between if change.role != "L" and change.is_news][:1]
+        yield from (change for change in between[-1:] if change.is_news)
 
 
-def _newest_leader(draft: Draft, suspects: Collection[str], since: int) -> list[RoleSpan]:
-    """If a suspect has been a leader since the time `since`, returns the newest leader of its group."""
-    spans = [span for span in draft.trace.roles if span.order <= draft.last]
-    groups = {group_of(span.lane) for span in spans if span.lane in suspects and span.role == "L" and span.end >= since}
-    leaders = [span for span in spans if span.role == "L" and group_of(span.lane) in groups]
+def _newest_leader(draft: Draft, suspects: Collection[str], period: range) -> list[RoleChange]:
+    """If a suspect has been a leader in `period`, returns the election of its group's newest leader in that period."""
+    changes = [change for change in draft.role_changes if change.at < period.stop]
+    at_the_start = {change.host: change for change in changes if change.at < period.start}
+    in_force = [*at_the_start.values(), *(change for change in changes if change.at in period)]
+    groups = {group_of(change.host) for change in in_force if change.host in suspects and change.role == "L"}
+    leaders = [change for change in changes if change.role == "L" and group_of(change.host) in groups]
     # If two servers claim the newest term, the first of them is the one that was elected.
-    return sorted(leaders, key=lambda span: (span.term or 0, -span.order))[-1:]
+    leaders.sort(key=lambda change: (change.term or 0, -change.at))
+    return [change for change in leaders[-1:] if change.at in period]
+
+
+# ------------------------------------------------------------------ the order on each lane
+
+
+def move_overtaken_arrows(draft: Draft) -> None:
+    """Draws an arrow at its arrival if something else happens to its receiver while the message is on its way."""
+    notes = [event for event in draft.events if event.kind not in ARROWS]
+    for arrow in draft.events:
+        message = draft.element(arrow.order)
+        if arrow.kind != Kind.MESSAGE or not isinstance(message, Message):
+            continue
+        if arrow.is_failure or message.arrivals[0] > draft.end:  # the story ends before the arrival
+            continue
+        if any(note.host == arrow.target and arrow.at <= note.at < message.arrivals[0] for note in notes):
+            draft.remove(arrow)
+            draft.add(wording.arrow_at_arrival(message, arrow.text)).call = arrow.call
 
 
 # ------------------------------------------------------------------ the time in between
@@ -179,13 +202,14 @@ def _requests_between(trace: RunTrace, one: StoryEvent, other: StoryEvent, told:
 
 
 def _filling(draft: Draft, one: StoryEvent, other: StoryEvent) -> str:
-    """Says what happened between two events, by the most important kind of message that was sent."""
+    """Counts the requests that were sent between two events, and are not drawn."""
     if not _are_messages_known(draft.trace, one, other):
         return "later"
-    told = {event.order for event in draft.events if event.kind in ARROWS}
-    kinds = {kind_of(request, None) for request in _requests_between(draft.trace, one, other, told)}
-    if not kinds:
-        return "without new requests"
-    if "vote" in kinds:
-        return "with other elections"
-    return "of heartbeats" if kinds == {"heartbeat"} else "of other requests"
+    drawn_messages = (draft.element(event.order) for event in draft.events if event.kind in ARROWS)
+    told = {message.order for message in drawn_messages if message is not None}
+    kinds = (kind_of(request, None) for request in _requests_between(draft.trace, one, other, told))
+    counts = Counter(_FILLINGS.get(kind, "other request") for kind in kinds)
+    if not counts:
+        return "without other requests"
+    phrases = [f"{count:,} {noun}{'' if count == 1 else 's'}" for noun, count in counts.most_common()]
+    return f"with {listed(phrases)}"

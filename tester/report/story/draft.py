@@ -17,9 +17,11 @@ from tester.judge.trace.payload_decoding import err_of
 from tester.judge.trace.raft_exchanges import Append, Vote, exchange_of
 from tester.judge.trace.run_elements import Band, Call, Message, Note, RunTrace
 from tester.report.clues.clue import JudgedRun
+from tester.report.state.server_states import ServerStates
 from tester.report.story import wording
 from tester.report.story.events import ARROWS, Kind, StoryEvent
 from tester.report.story.labels import BRIEF, Detail
+from tester.report.story.roles import role_changes_in
 
 __all__ = ["Draft"]
 
@@ -38,7 +40,10 @@ class Draft:
         self.trace, self.verdict = trace, verdict
         self.run = JudgedRun(trace, verdict)
         self.last = last
-        self._detail = detail
+        self.states = ServerStates(trace)
+        self.role_changes = [change for change in role_changes_in(trace) if change.order <= last]
+        # Without observed states the lanes have no headings, so the arrows must name the terms.
+        self._detail = detail if self.states.has_roles else detail._replace(term=True)
         self.requests = [sent for sent in trace.messages.values() if not sent.reply_to and sent.order <= self.last]
         self._events: dict[tuple[object, ...], StoryEvent] = {}
         self._elements = _elements_by_event(trace)
@@ -49,6 +54,11 @@ class Draft:
     @property
     def events(self) -> list[StoryEvent]:
         return list(self._events.values())
+
+    @property
+    def end(self) -> int:
+        """The time of the latest event that has been chosen, in ns."""
+        return max(event.at for event in self._events.values())
 
     def add(self, event: StoryEvent) -> StoryEvent:
         """Adds `event` unless the story has it already. Returns the story's own copy."""

@@ -72,11 +72,12 @@ def _add_previous_apply(draft: Draft) -> None:
 
 def _add_changes_of_role(draft: Draft) -> None:
     """Adds the accused server's candidacy in the verdict's term, and a new leader that may have dropped an entry."""
-    changes = changes_of_leader(draft.trace, draft.verdict)
-    for span in draft.trace.roles:
-        is_own = (span.lane, span.role, span.term) == (draft.run.host, "C", draft.verdict.term)
-        if span.order <= draft.last and (is_own or span.order in changes):
-            draft.add(wording.role_event(draft.trace, span))
+    events = changes_of_leader(draft.trace, draft.verdict)
+    wanted_roles = {(span.lane, span.role, span.term) for span in draft.trace.roles if span.order in events}
+    wanted_roles.add((draft.run.host, "C", draft.verdict.term))
+    for change in draft.role_changes:
+        if change.is_news and (change.host, change.role, change.term) in wanted_roles and change.at <= draft.end:
+            draft.add(change.event())
 
 
 def _add_election(draft: Draft, term: int) -> None:

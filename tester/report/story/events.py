@@ -12,7 +12,9 @@ __all__ = ["ARROWS", "Kind", "Lane", "Shape", "Story", "StoryEvent", "in_order"]
 class Kind(StrEnum):
     MESSAGE = "message"
     LOST = "lost"
-    """A message that never arrived."""
+    """A message that the network dropped, or a reply for which nobody was waiting any more."""
+    SENT = "sent"
+    """A message that has neither arrived nor been dropped when the story ends."""
     LATE = "late"
     """A message that took long, or arrived again. This event is its arrival, and not its sending."""
     ROLE = "role"
@@ -28,14 +30,14 @@ class Kind(StrEnum):
     """What goes on until the run ends."""
 
 
-ARROWS = frozenset({Kind.MESSAGE, Kind.LOST, Kind.LATE})
+ARROWS = frozenset({Kind.MESSAGE, Kind.LOST, Kind.SENT, Kind.LATE})
 
 
 class Shape(StrEnum):
-    """The state of a host, as its lane shows it. Roles are those that the messages show; see `RoleSpan`."""
+    """The state of a host, as its lane shows it. A role is shown only if it was read from the server's fields."""
 
     PLAIN = "plain"
-    """A follower, or a host without a role."""
+    """A follower, or a host whose role is unknown."""
     CANDIDATE = "candidate"
     LEADER = "leader"
     PAUSED = "paused"
@@ -84,11 +86,13 @@ class Story(Struct, frozen=True):
     Attributes:
         lanes: the most important host comes first. If there is not enough room, the last hosts share a lane.
         scenario: what the test was doing, such as "the test delivers old requests again", or "".
+        has_guessed_roles: is true of the stories that version 0.8.0 has saved, which lack this field.
     """
 
     lanes: list[Lane] = []
     events: list[StoryEvent] = []
     scenario: str = ""
+    has_guessed_roles: bool = True
 
 
 _RANKS = {Kind.LATE: 0, Kind.ROLE: 1, Kind.CHANGE: 3, Kind.REPEAT: 4}

@@ -124,8 +124,8 @@ def _count_elections(draft: Draft, votes: Sequence[Vote], last_request: Message)
     terms = {vote.term for vote in votes}
     if len(terms) >= _FEWEST_ROUNDS:
         won = terms.intersection(span.term for span in _leaderships(draft))
-        outcome = f"{len(won)} of them make a leader" if won else "none makes a leader"
-        _repeat(draft, f"elections in {len(terms)} terms since {seconds(votes[0].message.sent)}; {outcome}")
+        outcome = f"a server acts as leader in {len(won) or 'none'} of them"
+        _repeat(draft, f"vote requests in {len(terms)} terms since {seconds(votes[0].message.sent)}; {outcome}")
     elif draft.trace.end - last_request.sent > _SECOND:
         _repeat(draft, f"no server asks for votes after {seconds(last_request.sent)}")
 

@@ -9,57 +9,62 @@ from collections.abc import Iterable, Sequence
 from labrpc.base.host_names import is_clerk
 from tester.judge.trace.faults import PAUSE
 from tester.judge.trace.run_elements import RoleSpan, RunTrace
-from tester.report.story.events import Lane, Shape, Story, StoryEvent, in_order
-from tester.report.story.wording import standing
+from tester.report.state.server_states import ServerStates, standing
+from tester.report.story.events import Kind, Lane, Shape, Story, StoryEvent, in_order
 
 __all__ = ["LaneStates"]
 
-_SHAPES = {"C": Shape.CANDIDATE, "L": Shape.LEADER, "-": Shape.DOWN}
+_SHAPES = {"C": Shape.CANDIDATE, "L": Shape.LEADER}
 
 
 class LaneStates:
+    """Crashes and pauses come from the journal, and roles from the servers' own fields."""
+
     def __init__(self, trace: RunTrace) -> None:
+        self._states = ServerStates(trace)
         self._spans: dict[str, list[RoleSpan]] = defaultdict(list)
         for span in sorted(trace.roles, key=lambda span: span.order):
             self._spans[span.lane].append(span)
         self._pauses = [band for band in trace.bands if band.fault == PAUSE]
-        # A clerk has no roles that would show its crash, and it never restarts.
+        # A clerk has no spans that would show its crash, and it never restarts.
         self._crashes = {note.host: note.order for note in trace.notes if note.kind == "crash" and is_clerk(note.host)}
         changes = {span.order for span in trace.roles} | set(self._crashes.values())
         changes.update(band.order for band in self._pauses)
         changes.update(band.end_order for band in self._pauses if band.end_order is not None)
-        self._changes = sorted(changes)
-        """The numbers of the events at which any lane changes."""
-
-    def role_at(self, host: str, order: int) -> RoleSpan | None:
-        """Returns the role that `host` has just after event `order`."""
-        spans = self._spans.get(host, [])
-        count = bisect_right(spans, order, key=lambda span: span.order)
-        return spans[count - 1] if count else None
+        self._changing_events = sorted(changes)
+        self._changing_times = [state.at for state in trace.states]
 
     def story(self, hosts: Sequence[str], events: Iterable[StoryEvent], scenario: str = "") -> Story:
         """Returns the story of `events`, with a lane for each of `hosts`. It fills in the events' shapes."""
         ordered = sorted(events, key=in_order)
         if not ordered:
             return Story(scenario=scenario)
-        shapes_by_change: dict[int, dict[str, Shape]] = {}
+        shapes_by_change: dict[tuple[int, int], dict[str, Shape]] = {}
         for event in ordered:
-            change = bisect_right(self._changes, event.order)
+            change = bisect_right(self._changing_events, event.order), bisect_right(self._changing_times, event.at)
             if change not in shapes_by_change:  # the events between two changes share one dict
-                shapes = {host: self._shape(host, event.order) for host in hosts}
+                shapes = {host: self._shape(host, event.at, event.order) for host in hosts}
                 shapes_by_change[change] = {host: shape for host, shape in shapes.items() if shape != Shape.PLAIN}
             event.shapes = shapes_by_change[change]
-        before = ordered[0].order - 1
-        return Story([self._lane(host, before) for host in hosts], ordered, scenario)
+        return Story([self._lane(host, ordered[0]) for host in hosts], ordered, scenario, has_guessed_roles=False)
 
-    def _lane(self, host: str, order: int) -> Lane:
-        span = self.role_at(host, order)
-        return Lane(host, standing(span) if span else "", self._shape(host, order))
+    def _lane(self, host: str, first: StoryEvent) -> Lane:
+        """Describes `host` before the event `first`. A sender already has the role in which it sends."""
+        at = first.at - 1 if first.kind in (Kind.ROLE, Kind.FAULT) else first.at
+        order = first.order - 1 if first.kind == Kind.FAULT else first.order
+        shape = self._shape(host, at, order)
+        return Lane(host, "down" if shape == Shape.DOWN else standing(self._states.at(host, at)), shape)
 
-    def _shape(self, host: str, order: int) -> Shape:
-        if self._crashes.get(host, order + 1) <= order:
+    def _shape(self, host: str, at: int, order: int) -> Shape:
+        if self._is_down(host, order):
             return Shape.DOWN
-        span = self.role_at(host, order)
-        shape = _SHAPES.get(span.role, Shape.PLAIN) if span else Shape.PLAIN
-        is_paused = any(host in band.hosts and band.is_in_force(order) for band in self._pauses)
-        return Shape.PAUSED if is_paused and shape != Shape.DOWN else shape
+        if any(host in band.hosts and band.is_in_force(order) for band in self._pauses):
+            return Shape.PAUSED
+        return _SHAPES.get(self._states.at(host, at).role, Shape.PLAIN)
+
+    def _is_down(self, host: str, order: int) -> bool:
+        if host in self._crashes:
+            return self._crashes[host] <= order
+        spans = self._spans[host]
+        count = bisect_right(spans, order, key=lambda span: span.order)
+        return count > 0 and spans[count - 1].role == "-"

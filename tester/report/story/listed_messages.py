@@ -76,7 +76,7 @@ class _Remarks:
         if first != reply.target:
             yield f"has voted for {first}"
         if vote.term < reply.receiver_term:
-            yield f"arrives in term {reply.receiver_term}"
+            yield f"arrives after a message of term {reply.receiver_term}"
 
 
 def _is_blocked(message: Message) -> bool:

@@ -15,13 +15,15 @@ from labrpc.base.verdict import Verdict
 from tester.base.text import listed, seconds
 from tester.judge.trace.raft_exchanges import APPEND, INSTALL
 from tester.judge.trace.raft_run import MessageArrival
-from tester.judge.trace.run_elements import Call, Note, RunTrace
+from tester.judge.trace.run_elements import Call, Note, Progress, RoleSpan, RunTrace
 from tester.report.causes.lock_holds import Hold, holds_of
+from tester.report.state.server_states import ServerStates
 from tester.report.story import wording
 from tester.report.story.events import Kind, Story, StoryEvent, in_order
 from tester.report.story.labels import indices
 from tester.report.story.lanes import LaneStates
 from tester.report.story.listed_messages import listed_messages
+from tester.report.story.roles import RoleChange, role_changes_in
 
 __all__ = ["LAST_EVENTS", "commits", "events_of", "listing_of", "role_changes"]
 
@@ -84,7 +86,7 @@ def _with_lanes(trace: RunTrace, shown: Sequence[StoryEvent], hosts: Collection[
     # The headings of the lanes describe the time of the first listed event, and not that of an old fault.
     for event in earlier:
         event.shapes = {lane.host: lane.shape for lane in story.lanes}
-    return Story(story.lanes, [*earlier, *story.events])
+    return Story(story.lanes, [*earlier, *story.events], has_guessed_roles=False)
 
 
 def _last(events: Sequence[StoryEvent], most: int) -> Sequence[StoryEvent]:
@@ -148,24 +150,22 @@ def events_of(
 
 def role_changes(trace: RunTrace) -> Iterator[StoryEvent]:
     """Yields an event whenever a server becomes a candidate or a leader, and when a leader becomes a follower."""
-    roles: dict[str, str] = {}
-    boots = {note.order for note in trace.notes if note.kind == "boot"}  # a restart may take no time
-    for span in trace.roles:
-        steps_down = roles.get(span.lane) == "L" and span.role == "F" and span.term is not None
-        roles[span.lane] = span.role
-        if span.order > trace.left_out and span.order not in boots and (span.role in ("C", "L") or steps_down):
-            yield wording.role_event(trace, span)
+    return (change.event() for change in _listed_changes(trace))
+
+
+def _listed_changes(trace: RunTrace) -> list[RoleChange]:
+    return [change for change in role_changes_in(trace) if change.is_news and change.order > trace.left_out]
 
 
 def _roles(trace: RunTrace) -> Iterator[StoryEvent]:
     """A listing hides the heartbeats. So a candidate's event says when the last one came, to show an early election."""
     arrivals = _arrivals_from_leaders(trace)
-    candidacies = {(span.lane, span.order) for span in trace.roles if span.role == "C"}
     told: set[int] = set()
-    for event in role_changes(trace):
+    for change in _listed_changes(trace):
+        event = change.event()
         count = bisect_right(arrivals[event.host], event.order, key=lambda arrival: arrival.order)
         last = arrivals[event.host][count - 1] if count else None
-        if last is not None and last.order not in told and (event.host, event.order) in candidacies:
+        if last is not None and last.order not in told and change.role == "C":
             told.add(last.order)  # the elections that follow the first one are never early
             event.text += f" ({seconds(event.at - last.at)} after hearing leader {last.message.source})"
         yield event
@@ -185,17 +185,35 @@ def _arrivals_from_leaders(trace: RunTrace) -> dict[str, list[MessageArrival]]:
 
 
 def commits(trace: RunTrace) -> Iterator[StoryEvent]:
-    """Yields an event whenever a leader shows a higher commit index."""
-    states, committed = LaneStates(trace), dict[str, int]()
-    for progress in trace.progress:
-        before = committed.get(progress.lane, 0)
-        committed[progress.lane] = progress.commit_index
-        if progress.commit_index <= before or progress.order <= trace.left_out:
+    """Yields an event whenever a leader's commit index rises or, if that is unknown, when it shows a higher one."""
+    states = ServerStates(trace)
+    is_observed = states.has_roles and any(state.commit is not None for state in trace.states)
+    events = _observed_commits(trace, states) if is_observed else _shown_commits(trace)
+    return (event for event in events if event.order > trace.left_out)
+
+
+def _observed_commits(trace: RunTrace, states: ServerStates) -> Iterator[StoryEvent]:
+    for server in trace.servers:
+        for old, new in states.changes(server):
+            if new.role == "L" and old.commit is not None and new.commit is not None and new.commit > old.commit:
+                yield StoryEvent(Kind.ROLE, new.at, new.order, server, f"commits {indices(old.commit + 1, new.commit)}")
+
+
+def _shown_commits(trace: RunTrace) -> Iterator[StoryEvent]:
+    """A leader shows its commit index by applying an entry, or by the `leader_commit` of a request."""
+    role_by_server: dict[str, str] = {}
+    commit_by_server: dict[str, int] = {}
+    elements: list[RoleSpan | Progress] = [*trace.roles, *trace.progress]
+    for element in sorted(elements, key=lambda element: element.order):
+        server = element.lane
+        if isinstance(element, RoleSpan):
+            role_by_server[server] = element.role
             continue
-        span = states.role_at(progress.lane, progress.order)
-        if span is not None and span.role == "L":
-            text = f"commits {indices(before + 1, progress.commit_index)}"
-            yield StoryEvent(Kind.ROLE, progress.at, progress.order, progress.lane, text)
+        old_commit = commit_by_server.get(server, 0)
+        commit_by_server[server] = element.commit_index
+        if element.commit_index > old_commit and role_by_server.get(server) == "L":
+            text = f"treats {indices(old_commit + 1, element.commit_index)} as committed"
+            yield StoryEvent(Kind.ROLE, element.at, element.order, server, text)
 
 
 # ------------------------------------------------------------------ what hosts do

@@ -22,12 +22,13 @@ from tester.judge.applied_commands import IN_ORDER, SAME_COMMAND
 from tester.judge.commitment import COMMIT_AFTER_CHECK, ON_A_MAJORITY, OWN_TERM
 from tester.judge.data_races import NO_RACE
 from tester.judge.graded_rules import STEADY_TERM, TAKES_SNAPSHOTS
+from tester.judge.progress import LEADER_IN_TIME, SAME_TERM
 from tester.judge.trace.run_elements import Call, Note, RunTrace
 from tester.report.causes.find_causes import Causes
 from tester.report.causes.named_events import answerers, is_above_raft
-from tester.report.clues.rule_groups import NO_LEADER, STALLED
+from tester.report.clues.rule_groups import STALLED
 from tester.report.story import listing, wording
-from tester.report.story.background import add_faults, add_roles, folds
+from tester.report.story.background import add_faults, add_roles, folds, move_overtaken_arrows
 from tester.report.story.draft import Draft
 from tester.report.story.earlier_events import add_earlier_events
 from tester.report.story.events import Kind, Story, StoryEvent, in_order
@@ -71,11 +72,11 @@ def story_of(
     if all(event.is_failure for event in draft.events):
         _add_last_events(draft)
     suspects = _suspects(draft, causes)
-    states = LaneStates(trace)
     add_faults(draft, suspects)
-    add_roles(draft, states, suspects)
+    add_roles(draft, suspects)
+    move_overtaken_arrows(draft)
     events = [*draft.events, *folds(draft)]
-    return states.story(_by_importance(events, suspects), events, scenario)
+    return LaneStates(trace).story(_by_importance(events, suspects), events, scenario)
 
 
 def _last_event(trace: RunTrace, verdict: Verdict) -> int:
@@ -128,10 +129,12 @@ def _ending(draft: Draft) -> tuple[str, str]:
     if host and verdict.breaks(code_rules.THREADS_SURVIVE, code_rules.STARTS, code_rules.IS_IMPLEMENTED):
         return host, f"raises {shortened(str(verdict.facts.get('type', 'an exception')), 40)}"
     if host and verdict.breaks(code_rules.NO_DEADLOCK):
-        return host, "deadlock"
+        return host, "a thread is blocked"  # the rule also covers a long wait for a lock, which is no deadlock
     if (call := _waiting_call(draft)) is not None:
         return call.host, wording.call_waits(call)
-    if verdict.breaks(*NO_LEADER):
+    if verdict.breaks(SAME_TERM):
+        return "", "the servers report different terms"
+    if verdict.breaks(LEADER_IN_TIME):
         return "", "the test stops waiting for a leader"
     if verdict.breaks(*STALLED):
         return "", f"the test stops waiting for index {verdict.index}" if verdict.index else "the test stops waiting"

@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from labrpc.base.host_names import group_of, host_title, is_clerk
+from labrpc.base.host_names import host_title, is_clerk
 from tester.base.text import seconds, shortened
 from tester.judge.trace.message_text import call_text, words
-from tester.judge.trace.run_elements import ROLE_NAMES, Band, Call, Message, Note, RoleSpan, RunTrace
+from tester.judge.trace.run_elements import Band, Call, Message, Note
 from tester.report.story.events import Kind, StoryEvent
 from tester.report.story.labels import BRIEF, Detail, indices, label
 
@@ -16,6 +16,7 @@ __all__ = [
     "applies",
     "arrow",
     "arrow_as_sent",
+    "arrow_at_arrival",
     "call_begins",
     "call_returns",
     "call_waits",
@@ -24,8 +25,6 @@ __all__ = [
     "is_late",
     "labelled_arrow",
     "note_event",
-    "role_event",
-    "standing",
 ]
 
 LATE_NS = 50_000_000
@@ -55,9 +54,19 @@ def arrow(message: Message, request: Message | None, copy: int = 0, detail: Deta
 
 
 def labelled_arrow(message: Message, text: str, copy: int) -> StoryEvent:
-    if not is_late(message, copy):
-        return _as_sent(message, text)
-    # Such an arrow is drawn where it arrives, because that is where it takes effect.
+    if message.is_unread:
+        return _at_sending(Kind.LOST, message, f"{text} (call timed out)")
+    if is_late(message, copy):
+        return arrow_at_arrival(message, text, copy)
+    if message.arrivals:
+        return _at_sending(Kind.MESSAGE, message, text)
+    if message.dropped is not None:
+        return _at_sending(Kind.LOST, message, text)
+    return _at_sending(Kind.SENT, message, f"{text} (sent)")
+
+
+def arrow_at_arrival(message: Message, text: str, copy: int = 0) -> StoryEvent:
+    """Returns an arrow that is drawn where it arrives, because that is where it takes effect."""
     text += f" ({'copy from' if copy else 'sent at'} {seconds(message.sent)})"
     at, order = message.arrivals[copy], message.arrival_orders[copy]
     return StoryEvent(Kind.LATE, at, order, message.source, text, message.target)
@@ -65,12 +74,10 @@ def labelled_arrow(message: Message, text: str, copy: int) -> StoryEvent:
 
 def arrow_as_sent(message: Message, request: Message | None, detail: Detail) -> StoryEvent:
     """Returns the arrow of a message that is still on its way when the story ends."""
-    return _as_sent(message, f"{label(message, request, detail)} (delayed)")
+    return _at_sending(Kind.SENT, message, f"{label(message, request, detail)} (delayed)")
 
 
-def _as_sent(message: Message, text: str) -> StoryEvent:
-    is_lost = message.dropped is not None and not message.arrivals
-    kind = Kind.LOST if is_lost else Kind.MESSAGE
+def _at_sending(kind: Kind, message: Message, text: str) -> StoryEvent:
     return StoryEvent(kind, message.sent, message.order, message.source, text, message.target)
 
 
@@ -144,32 +151,6 @@ def _result(call: Call) -> str:
         case _, None:
             return "returns"
     return f"returns {words(call.result, _LONGEST_RESULT)}"
-
-
-# ------------------------------------------------------------------ roles
-
-
-def standing(span: RoleSpan) -> str:
-    """Returns a text such as "leader, term 2". It is "" for a server without roles."""
-    if span.role == "-":
-        return "down"
-    if span.role not in ROLE_NAMES:
-        return ""
-    return ROLE_NAMES[span.role] if span.term is None else f"{ROLE_NAMES[span.role]}, term {span.term}"
-
-
-def role_event(trace: RunTrace, span: RoleSpan) -> StoryEvent:
-    """Returns the beginning of `span`. Where the messages leave the server's own role open, it says what they show."""
-    peers = sum(group_of(server) == group_of(span.lane) for server in trace.servers)
-    if span.role == "L" and span.votes < peers // 2:
-        text = f"acts as leader, term {span.term}"
-    elif span.role == "C" and span.was_told:  # a late thread of an earlier election may send a term that it was told
-        text = f"asks for votes, term {span.term}"
-    elif span.role == "F" and span.is_presumed:
-        text = f"receives term {span.term}"
-    else:
-        text = standing(span)
-    return StoryEvent(Kind.ROLE, span.start, span.order, span.lane, text)
 
 
 # ------------------------------------------------------------------ faults

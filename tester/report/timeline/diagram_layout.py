@@ -10,6 +10,8 @@ from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass
 from typing import NamedTuple
 
+from msgspec.structs import replace
+
 from labrpc.base.host_names import host_order, host_title
 from labrpc.virtual.untrusted_child import harmless
 from tester.base.text import shortened
@@ -124,6 +126,7 @@ class Layout:
     def _add(self, row: Row, event: StoryEvent) -> bool:
         if not event.target:
             row.hosts.append(event.host)
+            row.event = replace(row.event, shapes=event.shapes)  # if two servers crash, both lanes end here
             return True
         is_broadcast = row.hosts == [event.host] and not self._is_shared(event.host)
         if is_broadcast and event.target not in row.targets:

@@ -6,8 +6,9 @@
      0.636          ┃╌╌╌ [1] heartbeat ╌╌╌╌►│
      0.636          ┃            log shrinks from 5 items to 1
 
-A lane's shape shows its host's role, a dashed arrow is late, and one that ends in ✕ is lost. Colours only repeat that.
-No text covers another text, and no note covers another lane. If the lanes are narrow, the labels stand at the right:
+A lane's shape shows its host's role, a dashed arrow is late, one that ends in ✕ is lost, and one that ends in ○ has
+not arrived yet. Colours only repeat that. No text covers another text, and no note covers another lane. If the lanes
+are narrow, the labels stand at the right:
 
      0.503  ┃──►│   │   0 → 1: append 3–4
 """
@@ -38,6 +39,7 @@ _LANES = {
     Shape.PAUSED: ("┊", "dim"),
     Shape.DOWN: (" ", ""),
 }
+_HEADLESS_TIPS = {Kind.LOST: "✕", Kind.SENT: "○"}
 _STYLES = {Kind.FAULT: "magenta", Kind.FOLD: "dim", Kind.OUTPUT: "dim", Kind.CHANGE: "cyan", Kind.REPEAT: "bold"}
 
 _GUTTER = 8
@@ -180,9 +182,9 @@ class _Drawing:
             line.write(left + 1, ("╌" if kind == Kind.LATE else "─") * (right - left - 1), style)
         for target in targets:
             if target > source:
-                line.write(target - 1, "✕" if kind == Kind.LOST else "►", style)
+                line.write(target - 1, _HEADLESS_TIPS.get(kind, "►"), style)
             elif target < source:
-                line.write(target + 1, "✕" if kind == Kind.LOST else "◄", style)
+                line.write(target + 1, _HEADLESS_TIPS.get(kind, "◄"), style)
 
 
 class _Wide(_Drawing):

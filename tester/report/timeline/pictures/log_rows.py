@@ -1,21 +1,25 @@
 """Decides what the picture of the logs shows for each server: its entries, and a short note.
 
-A log is known only from messages, and the accused server may not have done what it acknowledged. So its note says what
-it was seen to do, and it may get a second row with the log that it had before.
+The entries are those in the server's own log. If the logs could not be read, they are the entries that the server has
+sent or acknowledged, which it need not have. A server may get further rows, for an earlier log and for its disk.
 """
 
 from __future__ import annotations
 
-from collections.abc import Sequence
-from itertools import groupby
+from collections import defaultdict
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from itertools import groupby, pairwise
 from typing import NamedTuple
 
+from labrpc.analysis.recording.recording import Log, ServerState
 from labrpc.base.host_names import host_title
 from tester.base.text import seconds
 from tester.judge.applied_commands import SAME_COMMAND, SNAPSHOT_STATE
 from tester.judge.commitment import ON_A_MAJORITY, OWN_TERM
 from tester.judge.following import KEEPS_ACKNOWLEDGED, KEEPS_ITS_LOG
 from tester.judge.log_matching import TERMS_RISE
+from tester.judge.recoverable import OF_SAVES
+from tester.judge.saved_first import ENTRIES_SAVED, EVERY_TERM_SAVED
 from tester.judge.trace.message_text import words
 from tester.judge.trace.raft_exchanges import Append, Vote
 from tester.judge.trace.run_elements import Note
@@ -23,12 +27,13 @@ from tester.judge.trace.snapshot_sources import SnapshotSource
 from tester.judge.up_to_date import OFFERS_ITS_LOG, UP_TO_DATE
 from tester.report.timeline.pictures.picture import Scene
 
-__all__ = ["LACKING", "LogRow", "log_rows"]
+__all__ = ["LACKING", "LogRow", "is_about_the_disk", "observed_rows", "restarted_copy", "rows_by_messages"]
 
 LACKING = -1
-"""In place of a term: the server was found to lack this entry."""
+"""In place of a term: the log ends before this entry, which the verdict says it must have."""
 
 _FEW = 3
+_MOST_LACKING = 10_000
 _SNAPSHOT_VERBS = {
     SnapshotSource.LEADER: "installed",
     SnapshotSource.DISK: "loaded",
@@ -40,14 +45,14 @@ class LogRow(NamedTuple):
     """One log of `server`.
 
     Attributes:
-        terms: the term at each index from 0, or 0 where no message has shown it.
-        snapshot: the highest index that may be in a snapshot.
+        terms: the term of each entry that is shown, by its index.
+        compacted: the highest index that the server has dropped from its log.
         continues: whether the row above is about the same server.
     """
 
     server: str
-    terms: Sequence[int]
-    snapshot: int = 0
+    terms: Mapping[int, int]
+    compacted: int = 0
     commit: int = 0
     note: str = ""
     is_accused: bool = False
@@ -55,100 +60,148 @@ class LogRow(NamedTuple):
 
     @property
     def last_index(self) -> int:
-        return len(self.terms) - 1
-
-
-def log_rows(scene: Scene) -> list[LogRow]:
-    rows: list[LogRow] = []
-    logs = scene.trace.logs_at(scene.trace.end)
-    commits = {progress.lane: progress.commit_index for progress in scene.trace.progress}
-    for server in scene.cast:
-        terms, snapshot = logs.get(server, ([0], 0))
-        terms = _padded(terms, _last_accepted(scene, server))
-        row = LogRow(server, terms, snapshot, commits.get(server, 0), _note(scene, server))
-        if server == _accused(scene):
-            row = _of_the_accused(scene, row)
-        if earlier := _replaced_log(scene, server):
-            rows += earlier._replace(is_accused=row.is_accused), row._replace(continues=True)
-        else:
-            rows.append(row)
-    return rows
-
-
-# ------------------------------------------------------------------ entries
+        return max(self.terms, default=self.compacted)
 
 
 def _accused(scene: Scene) -> str:
     return scene.host or str(scene.facts.get("follower", ""))
 
 
-def _padded(terms: Sequence[int], last_index: int) -> list[int]:
-    """Extends `terms` to `last_index` with unknown entries."""
-    return [*terms, *[0] * (last_index + 1 - len(terms))]
+# ------------------------------------------------------------------ the servers' own logs
 
 
-def _last_accepted(scene: Scene, server: str) -> int:
-    """Returns the last index of the entries that `server` has accepted since its known log last changed, or 0.
-
-    The known log leaves them out if the reply has an added field, which may say that fewer entries were accepted.
-    """
-    changed = max((edit.at for edit in scene.trace.log_edits if edit.lane == server), default=0)
-    for append in reversed(scene.appends_to(server)):
-        if append.accepted and append.entries and append.reply is not None:
-            return append.last if append.reply.sent >= changed else 0
-    return 0
-
-
-def _of_the_accused(scene: Scene, row: LogRow) -> LogRow:
-    verdict, index = scene.verdict, scene.index
-    row = row._replace(is_accused=True)
-    if verdict.breaks(ON_A_MAJORITY):  # it may have applied an entry that it has not even sent
-        return row._replace(terms=_padded(row.terms, index))
-    if verdict.breaks(KEEPS_ACKNOWLEDGED, KEEPS_ITS_LOG):
-        # Only this entry was probed. What has become of the later ones is unknown.
-        terms = [*_padded(row.terms, index)[:index], LACKING]
-        return row._replace(terms=_padded(terms, row.last_index), commit=min(row.commit, index - 1))
-    return row
+def observed_rows(scene: Scene) -> list[LogRow]:
+    """Returns the logs at the failure, or [] if neither they nor a restarted copy could be read."""
+    if not any(state.log is not None for state in scene.trace.states) and restarted_copy(scene) is None:
+        return []
+    rows = []
+    for server in scene.cast:
+        for number, row in enumerate(_rows_of(scene, server)):
+            rows.append(row._replace(is_accused=server == _accused(scene), continues=number > 0))
+    return rows
 
 
-def _replaced_log(scene: Scene, server: str) -> LogRow | None:
-    """Returns an earlier log of `server`, if the verdict may be about an entry that was in it."""
+def is_about_the_disk(scene: Scene) -> bool:
+    return scene.verdict.breaks(*OF_SAVES, EVERY_TERM_SAVED)
+
+
+def restarted_copy(scene: Scene) -> ServerState | None:
+    """Returns the state of the copy that the judge started from the accused server's disk to reach its verdict."""
+    if not is_about_the_disk(scene):
+        return None
+    copies = (copy for copy in scene.trace.restarted_copies if copy.host == scene.host and copy.at >= scene.moment)
+    return next((copy for copy in copies if copy.term is not None or copy.log is not None), None)
+
+
+def _rows_of(scene: Scene, server: str) -> Iterator[LogRow]:
+    yield from _replaced_log(scene, server)
+    yield _present_log(scene, server)
+    if server == scene.host and (copy := restarted_copy(scene)):
+        term = "" if copy.term is None else f"term {copy.term}"
+        values = ", ".join(filter(None, (term, copy.vote, _if_unread(scene, copy))))
+        row = _row(server, copy.log, f"after a restart from its disk: {values}".removesuffix(": "))
+        yield _with_lacking(row, scene.index) if copy.log and scene.verdict.breaks(ENTRIES_SAVED) else row
+
+
+def _row(server: str, log: Log | None, note: str) -> LogRow:
+    if log is None:
+        return LogRow(server, {}, note=note)
+    return LogRow(server, dict(enumerate(log.terms, log.first)), log.first - 1, note=note)
+
+
+def _if_unread(scene: Scene, state: ServerState) -> str:
+    """Keeps a row without boxes from looking like an empty log, if other rows have boxes."""
+    has_logs = any(other.log is not None for other in scene.trace.states)
+    return "log unknown" if state.log is None and has_logs else ""
+
+
+def _present_log(scene: Scene, server: str) -> LogRow:
+    state, note = scene.states.at(server, scene.moment), _note(scene, server)
+    if state.log is not None:
+        row = _row(server, state.log, note)._replace(commit=state.commit or 0)
+        must_have_the_entry = server == scene.host and scene.verdict.breaks(KEEPS_ACKNOWLEDGED, KEEPS_ITS_LOG)
+        return _with_lacking(row, scene.index) if must_have_the_entry else row
+    # The server is down, or one of its threads was in the middle of changing the log.
+    for earlier, later in reversed(list(pairwise(scene.states.until(server, scene.moment)))):
+        if earlier.log is not None:
+            return _row(server, earlier.log, _joined(f"as it was before {seconds(later.at)}", note))
+    return _row(server, None, _joined(_if_unread(scene, state), note))
+
+
+def _with_lacking(row: LogRow, index: int) -> LogRow:
+    """Marks the entries from the end of the log up to `index`. Of a wrong, huge index only the nearest are marked."""
+    lacking_indices = range(row.last_index + 1, index + 1)[:_MOST_LACKING]
+    return row._replace(terms={**row.terms, **dict.fromkeys(lacking_indices, LACKING)})
+
+
+def _replaced_log(scene: Scene, server: str) -> Iterator[LogRow]:
+    """Yields the log of `server` just before it last lost an entry at the verdict's index, if that may matter."""
     verdict = scene.verdict
     if verdict.breaks(ON_A_MAJORITY, OWN_TERM, UP_TO_DATE):  # these are about the present logs
-        return None
+        return
     # Either of two servers that disagree may have applied an entry that was replaced afterwards.
     is_involved = server == _accused(scene) or (verdict.breaks(SAME_COMMAND) and server in verdict.hosts)
-    return _before_a_conflict(scene, server) if is_involved else None
+    present_log = scene.states.at(server, scene.moment).log
+    if not is_involved or present_log is None or scene.index < present_log.first:
+        return
+    for earlier, later in reversed(list(pairwise(scene.states.until(server, scene.moment)))):
+        if earlier.log is not None and earlier.log.term_at(scene.index) not in (None, present_log.term_at(scene.index)):
+            yield _row(server, earlier.log, f"as it was before {seconds(later.at)}")
+            return
 
 
-def _before_a_conflict(scene: Scene, server: str) -> LogRow | None:
-    """Returns the log of `server` just before its disputed entry was last meant to be replaced, if it ever was."""
-    terms, snapshot, index = [0], 0, scene.index
-    found = None
-    for edit in scene.trace.log_edits:
-        if edit.lane != server:
-            continue
-        is_covered = edit.first <= index < len(terms) and terms[index] != 0
-        if is_covered and edit.terms[index - edit.first :][:1] not in ([terms[index]], [0]):
-            found = LogRow(server, terms.copy(), snapshot, note=f"as last seen before {seconds(edit.at)}")
-        terms[edit.first :] = edit.terms
-        snapshot = edit.snapshot_index
-    return found
+# ------------------------------------------------------------------ what the messages show
+
+
+def rows_by_messages(scene: Scene) -> list[LogRow]:
+    """Returns, for each server and index, the entry that it last sent, acknowledged or announced from `start`."""
+    terms_by_server: dict[str, dict[int, int]] = defaultdict(dict)
+    for claim in sorted(_claims(scene), key=lambda claim: claim.at):
+        if claim.at <= scene.moment:
+            entries = ((index, term) for index, term in claim.entries if index > 0 and term > 0)
+            terms_by_server[claim.server].update(entries)
+    return [
+        LogRow(server, terms_by_server[server], note=_note(scene, server), is_accused=server == _accused(scene))
+        for server in scene.cast
+    ]
+
+
+class _Claim(NamedTuple):
+    """At `at` ns, `server` has claimed to have `entries`, each of which is (index, term)."""
+
+    at: int
+    server: str
+    entries: Iterable[tuple[int, int]]
+
+
+def _claims(scene: Scene) -> Iterator[_Claim]:
+    for append in scene.appends:
+        yield _Claim(append.message.sent, append.message.source, append.terms)
+        if append.accepted and append.reply is not None:
+            yield _Claim(append.reply.sent, append.reply.source, append.terms)
+    for call, index, term in scene.starts:
+        yield _Claim(call.end or 0, call.host, [(index, term)])
 
 
 # ------------------------------------------------------------------ notes
 
 
+def _joined(*phrases: str) -> str:
+    return "; ".join(filter(None, phrases))
+
+
 def _note(scene: Scene, server: str) -> str:
     """Says what `server` did for the verdict, or else its role."""
-    verdict, standing = scene.verdict, scene.standing(server, scene.trace.end)
+    verdict, standing = scene.verdict, scene.standing(server, scene.moment)
+    if is_about_the_disk(scene):
+        return _joined(standing, scene.states.at(server, scene.moment).vote if server == scene.host else "")
     if verdict.breaks(UP_TO_DATE, OFFERS_ITS_LOG):
         return _in_the_election(scene, server) or standing
     if verdict.breaks(KEEPS_ACKNOWLEDGED, KEEPS_ITS_LOG):
-        return _lacks(scene) if server == scene.host else standing
+        return _promise(scene) if server == scene.host else standing
     if verdict.breaks(SAME_COMMAND):  # the commands are long, and the present roles do not explain them
         return _command(scene, server) if server in verdict.hosts else standing
-    return "; ".join(filter(None, (standing, _deed(scene, server))))
+    return _joined(standing, _deed(scene, server))
 
 
 def _deed(scene: Scene, server: str) -> str:
@@ -156,7 +209,7 @@ def _deed(scene: Scene, server: str) -> str:
     verdict = scene.verdict
     if verdict.breaks(ON_A_MAJORITY, OWN_TERM):
         return f"applied index {scene.index}" if server == scene.host else ""
-    if not scene.is_about_safety and (refusals := _refusals(scene.appends_to(server))):
+    if not scene.is_about_safety and (refusals := _refusals(_answered_by(scene, server))):
         return refusals
     is_bystander = bool(scene.host) and server not in verdict.hosts
     if is_bystander or verdict.breaks(TERMS_RISE):
@@ -164,10 +217,10 @@ def _deed(scene: Scene, server: str) -> str:
     return _applied(scene, server) + _consequence(scene, server)
 
 
-def _lacks(scene: Scene) -> str:
+def _promise(scene: Scene) -> str:
     if scene.verdict.breaks(KEEPS_ACKNOWLEDGED):
-        return f"had acknowledged index {scene.index}, but lacks it"
-    return f"had sent or acknowledged index {scene.index}, but lacks it"
+        return f"had acknowledged index {scene.index}"
+    return f"had sent or acknowledged index {scene.index}"
 
 
 def _in_the_election(scene: Scene, server: str) -> str:
@@ -176,9 +229,9 @@ def _in_the_election(scene: Scene, server: str) -> str:
     if vote is None:
         return ""
     if server == vote.message.source:
-        return f"the candidate; says that its log ends at index {vote.last_index} (term {vote.last_term})"
+        return f"asks for votes, and says that its log ends at index {vote.last_index} (term {vote.last_term})"
     if server == scene.host:
-        return "the voter; had sent or acknowledged these entries"
+        return "the voter"
     return ""
 
 
@@ -201,11 +254,15 @@ def _command(scene: Scene, server: str) -> str:
     """Says which commands `server` applied at the disputed index, and which one it had acknowledged there."""
     applied = [note for note in scene.applied.get(server, ()) if note.value == scene.index]
     parts = [f"{note.text} (at {seconds(note.at)})" for note in applied[-2:]]
-    accepted = (dict(append.commands) for append in scene.appends_to(server) if append.accepted)
+    accepted = (dict(append.commands) for append in _answered_by(scene, server) if append.accepted)
     sent = [commands[scene.index] for commands in accepted if scene.index in commands]
     if sent and server == scene.host:
         parts.append(f"had acknowledged {words(sent[-1], 40)} for that index")
     return "; ".join(parts)
+
+
+def _answered_by(scene: Scene, server: str) -> list[Append]:
+    return [append for append in scene.appends_to(server) if append.reply and append.reply.sent <= scene.moment]
 
 
 def _refusals(appends: Sequence[Append]) -> str:
@@ -221,7 +278,7 @@ def _refusals(appends: Sequence[Append]) -> str:
 
 
 def _longest_series_of_refusals(appends: Sequence[Append]) -> list[Append]:
-    answered = [append for append in appends if append.reply is not None and append.reply_term == append.term]
+    answered = [append for append in appends if append.reply_term == append.term]
     latest = (append for append in answered if append.term == answered[-1].term)
     series = [list(run) for is_accepted, run in groupby(latest, lambda append: append.accepted) if not is_accepted]
     return max(series, key=len, default=[])
@@ -231,6 +288,8 @@ def _applied(scene: Scene, server: str) -> str:
     """Lists what a server last handed to its service, as in "applied 1–9, then installed a snapshot up to 5"."""
     series: list[list[Note]] = []
     for note in scene.notes(server, "apply", "snapshot", "boot"):
+        if note.at > scene.moment:
+            break
         if series and _follows(series[-1][-1], note):
             series[-1].append(note)
         elif note.kind != "boot" or note.value > 1:

@@ -2,7 +2,7 @@
 
            1   2   3*  4
 server 0   1   1   1   1 ┃ leader, term 1
-server 1   1   1 ┃ ×   ?   had acknowledged index 3, but lacks it
+server 1   1   1 ┃ ×       had acknowledged index 3
 server 2   1   1 ┃         follower, term 1
 """
 
@@ -15,7 +15,8 @@ from itertools import pairwise
 from rich.text import Text
 
 from labrpc.base.host_names import host_title
-from tester.report.timeline.pictures.log_rows import LACKING, LogRow, log_rows
+from tester.base.text import seconds
+from tester.report.timeline.pictures.log_rows import LACKING, LogRow, observed_rows, restarted_copy, rows_by_messages
 from tester.report.timeline.pictures.picture import INDENT, WIDTH, WRONG, Picture, Scene, wrapped
 
 __all__ = ["logs_picture"]
@@ -25,9 +26,10 @@ _COLOURS = "black on green", "bright_white on blue", "black on yellow", "bright_
 
 _SIGNS = {
     "*": "* the verdict's entry",
-    "┃": "┃ committed up to here",
-    "(": "( ) maybe in a snapshot",
-    "?": "? unknown",
+    "┃": "┃ its commit index",
+    "(": "( ) compacted",
+    "×": "× missing",
+    "?": "? in no such message",
 }
 _NOTE_WIDTH = 32
 """The columns that the boxes leave for the notes."""
@@ -37,25 +39,39 @@ _GAP = 0
 
 
 def logs_picture(scene: Scene) -> Picture | None:
-    """Draws the final logs. Of long logs it shows the disputed entry, the ends, and where they begin to differ."""
-    rows = log_rows(scene)
+    """Draws the logs at the failure. Of long ones it shows the disputed entry, the ends, and where they differ."""
+    time = seconds(scene.moment)
+    rows = observed_rows(scene)
+    if any(row.last_index for row in rows):
+        return Picture(f"The logs at {time}", "each number is an entry's term", _lines(rows, scene.index))
+    if restarted_copy(scene) is not None:
+        own_rows = [row for row in rows if row.is_accused]
+        return Picture(f"The state at {time}", "in memory and on disk", _lines(own_rows, 0)[1:])
+    rows = rows_by_messages(scene)
     if not any(row.last_index for row in rows):
         return None
-    layout = _Layout(rows, scene.index)
+    title = f"Entries sent or acknowledged by {time}"
+    return Picture(title, "their terms; the real logs may differ", _lines(rows, scene.index))
+
+
+def _lines(rows: Sequence[LogRow], disputed: int) -> list[Text]:
+    """Returns the line of indices, the rows, and the legend."""
+    layout = _Layout(rows, disputed)
     heads = layout.heads()
     boxes = [layout.boxes(row) for row in rows]
     lines = [heads]
     for row, own in zip(rows, boxes, strict=True):
-        lines += _with_note(Text.assemble(layout.name(row), own), row)
+        lines += _with_note(Text.assemble(layout.name(row), own), row, layout.hidden_commit(row))
     drawn = "".join(text.plain for text in (heads, *boxes))
     legend = "   ".join(text for sign, text in _SIGNS.items() if sign in drawn)
-    return Picture("The logs", "each number is an entry's term", [*lines, *wrapped(legend, "dim", first=INDENT)])
+    return [*lines, *wrapped(legend, "dim", first=INDENT)]
 
 
-def _with_note(left: Text, row: LogRow) -> Iterator[Text]:
+def _with_note(left: Text, row: LogRow, addition: str) -> Iterator[Text]:
     """Yields the row's line, and further lines if its note does not fit."""
     style = "" if row.is_accused else "dim"
-    first, *others = wrapped(row.note, style, first=" " * left.cell_len) or [Text()]
+    note = "; ".join(filter(None, (row.note, addition)))
+    first, *others = wrapped(note, style, first=" " * left.cell_len) or [Text()]
     yield Text.assemble(left, first[left.cell_len :])
     yield from others
 
@@ -67,7 +83,7 @@ class _Layout:
         self._disputed = disputed
         self._names = len(INDENT) + max(len(host_title(row.server)) for row in rows) + 2
         longest = max(row.last_index for row in rows)
-        newest = max(max(row.terms) for row in rows)
+        newest = max(max(row.terms.values(), default=0) for row in rows)
         # An index needs room for its star, and a term for its brackets.
         self._cell = max(len(str(longest)) + 1, len(str(newest)) + 2)
         columns = (WIDTH - self._names - _NOTE_WIDTH) // (self._cell + 1)
@@ -83,6 +99,10 @@ class _Layout:
                 line.append(f"{index or '…':>{self._cell - 1}}  ", "dim")
         line.rstrip()
         return line
+
+    def hidden_commit(self, row: LogRow) -> str:
+        """Names a commit index that has no column, as when it lies beyond the end of all logs."""
+        return f"commit index {row.commit}" if row.commit and row.commit not in self._indices else ""
 
     def name(self, row: LogRow) -> Text:
         title = "" if row.continues else host_title(row.server)
@@ -105,11 +125,11 @@ class _Layout:
         """Returns the text and the style of one entry."""
         if index > row.last_index:
             return self._filled(""), ""
-        term = row.terms[index]
+        term = row.terms.get(index)
         if term == LACKING:
             return self._filled("×"), WRONG
-        if index <= row.snapshot:
-            return f"({term or '':>{self._cell - 2}})", "dim"
+        if index <= row.compacted:
+            return f"({'':>{self._cell - 2}})", "dim"
         if not term:
             return self._filled("?"), "dim"
         return self._filled(str(term)), self._colours[term]
@@ -120,10 +140,10 @@ class _Layout:
 
 def _colours(rows: Sequence[LogRow], indices: Sequence[int]) -> Mapping[int, str]:
     """Gives each drawn term a colour. Colours repeat only if they run out, and then preferably not side by side."""
-    drawn = [[row.terms[index] for index in indices if 0 < index <= row.last_index] for row in rows]
+    drawn = [[row.terms[index] for index in indices if index in row.terms] for row in rows]
     neighbours = {frozenset(pair) for terms in drawn for pair in pairwise(terms)}
     colours: dict[int, str] = {}
-    for term in sorted(set[int]().union(*drawn) - {0, LACKING}):
+    for term in sorted(set[int]().union(*drawn) - {LACKING}):
         beside = {colour for other, colour in colours.items() if frozenset((other, term)) in neighbours}
         uses = Counter(colours.values())
         colours[term] = min(_COLOURS, key=lambda colour: (colour in beside, uses[colour]))
@@ -149,9 +169,9 @@ def _outwards(marks: Sequence[int], reach: int) -> Iterator[int]:
 
 
 def _first_difference(row: LogRow, other: LogRow) -> int:
-    """Returns the first index at which both rows are known to have different terms, or 0."""
-    for index, (own, others) in enumerate(zip(row.terms, other.terms, strict=False)):
-        if own > 0 and others > 0 and own != others:
+    """Returns the first index at which the rows show different boxes, or 0."""
+    for index, term in sorted(row.terms.items()):
+        if term != other.terms.get(index, term):
             return index
     return 0
 

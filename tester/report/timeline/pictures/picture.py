@@ -11,11 +11,12 @@ from typing import NamedTuple
 from rich.text import Text
 
 from labrpc.base.host_names import group_of, is_clerk
-from labrpc.base.verdict import RULES
+from labrpc.base.verdict import RULES, Verdict
 from labrpc.virtual.untrusted_child import harmless
 from tester.judge.trace.faults import Blocks
-from tester.judge.trace.run_elements import ROLE_NAMES, Band, RoleSpan
+from tester.judge.trace.run_elements import Band, RunTrace
 from tester.report.clues.clue import JudgedRun
+from tester.report.state.server_states import ServerStates, standing
 
 __all__ = ["INDENT", "WIDTH", "WRONG", "Picture", "Scene", "wrapped"]
 
@@ -43,13 +44,14 @@ def wrapped(text: str, style: str = "", *, first: str = "") -> list[Text]:
     return [Text(line.replace("\N{NBSP}", " "), style) for line in lines]
 
 
-def _role_text(span: RoleSpan | None) -> str:
-    if span is None or not span.role:
-        return ""
-    return f"{ROLE_NAMES[span.role]}, term {span.term}" if span.term else ROLE_NAMES[span.role]
-
-
 class Scene(JudgedRun):
+    """A failed run. `moment` is the time of the failure, in ns."""
+
+    def __init__(self, trace: RunTrace, verdict: Verdict, moment: int | None = None) -> None:
+        super().__init__(trace, verdict)
+        self.moment = trace.end if moment is None else moment
+        self.states = ServerStates(trace)
+
     @cached_property
     def cast(self) -> list[str]:
         """The servers of the group that the verdict is about."""
@@ -61,18 +63,18 @@ class Scene(JudgedRun):
     def is_about_safety(self) -> bool:
         return self.verdict.rule in RULES and RULES[self.verdict.rule].kind == "safety"
 
-    def role_at(self, server: str, at: int) -> RoleSpan | None:
-        return next((span for span in reversed(self.trace.roles) if span.lane == server and span.start <= at), None)
+    def is_down(self, server: str, at: int) -> bool:
+        spans = [span for span in self.roles_of(server) if span.start <= at]
+        return bool(spans) and spans[-1].role == "-"
 
     def standing(self, server: str, at: int) -> str:
         """Describes a server at a time, as in "leader, term 3, paused". Returns "" if there is nothing to say."""
-        span = self.role_at(server, at)
-        if span is not None and span.role == "-":
+        if self.is_down(server, at):
             return "down"
-        faults = (self.fault_name(band, server) for band in self.trace.bands if band.start <= at <= band.end)
-        return ", ".join(filter(None, (_role_text(span), *dict.fromkeys(faults))))
+        faults = (self._fault_name(band, server) for band in self.trace.bands if band.start <= at <= band.end)
+        return ", ".join(filter(None, (standing(self.states.at(server, at)), *dict.fromkeys(faults))))
 
-    def fault_name(self, band: Band, server: str) -> str:
+    def _fault_name(self, band: Band, server: str) -> str:
         """Names what the fault does to `server`, such as "disconnected" or "paused". Returns "" if it does nothing."""
         match band.fault.blocks:
             case Blocks.HOST:
