@@ -165,6 +165,8 @@ class _Diagram:
             cross = (target - 12 * direction, shaft)
             self._drawing.line(start, cross, kind=colour)
             self._cross(*cross)
+        elif row.event.kind == Kind.SENT:
+            self._drawing.line(start, (target - 12 * direction, shaft), kind=colour)
         else:
             self._drawing.arrow(start, end, kind=colour, dashed=row.event.kind == Kind.LATE)
         self._bottom = shaft + 2

@@ -143,10 +143,16 @@ def _telling_changes(changes: Sequence[RoleChange], times: Sequence[int]) -> Ite
     """Yields those of one server's `changes` that give it its role at one of `times`, or end a leadership there."""
     for since, until in pairwise([-1, *sorted(times)]):
         between = [change for change in changes if since < change.at <= until]
+        if not between:
+            continue
+        has_won = since >= 0 and between[0].role == "L"  # the previous event belongs to that election
+        if has_won:
+            yield between[0]
         # Without this row, a server that is elected twice would seem to have been the leader all the time.
-        if between and between[0].old_role == "L":
+        if has_won or between[0].old_role == "L":
             yield from [change for change in between if change.role != "L" and change.is_news][:1]
-        yield from (change for change in between[-1:] if change.is_news)
+        if between[-1].is_news:
+            yield between[-1]
 
 
 def _newest_leader(draft: Draft, suspects: Collection[str], period: range) -> list[RoleChange]:

@@ -49,8 +49,19 @@ def _add_events_of_raft(draft: Draft, *, is_stuck: bool) -> None:
         _add_other_command(draft, verdict.index)
     _add_changes_of_role(draft)
     if "probe" in verdict.facts:  # the judge has examined what the server would read from its disk
-        for note in _notes_of_the_accused(draft, "save")[-1:]:
-            draft.add(StoryEvent(Kind.ACTION, note.at, note.order, note.host, f"last save ({note.state_size} bytes)"))
+        _add_last_save(draft)
+
+
+def _add_last_save(draft: Draft) -> None:
+    for save in _notes_of_the_accused(draft, "save")[-1:]:
+        completions = (note for note in draft.run.notes(save.host, "saved") if save.order < note.order <= draft.last)
+        if any(note.value >= save.value for note in completions):
+            text = f"last save ({save.state_size} bytes)"
+        else:
+            text = f"last save begins ({save.state_size} bytes, unfinished)"
+        if wording.note_event(save) in draft.events:  # the verdict names this save, which needs only one row
+            draft.remove(wording.note_event(save))
+        draft.add(StoryEvent(Kind.ACTION, save.at, save.order, save.host, text))
 
 
 def _notes_of_the_accused(draft: Draft, *kinds: str) -> list[Note]:

@@ -124,7 +124,7 @@ def _count_elections(draft: Draft, votes: Sequence[Vote], last_request: Message)
     terms = {vote.term for vote in votes}
     if len(terms) >= _FEWEST_ROUNDS:
         won = terms.intersection(span.term for span in _leaderships(draft))
-        outcome = f"a server acts as leader in {len(won) or 'none'} of them"
+        outcome = f"a server acts as leader in {len(won)} of them" if won else "no server acts as their leader"
         _repeat(draft, f"vote requests in {len(terms)} terms since {seconds(votes[0].message.sent)}; {outcome}")
     elif draft.trace.end - last_request.sent > _SECOND:
         _repeat(draft, f"no server asks for votes after {seconds(last_request.sent)}")

@@ -21,6 +21,7 @@ from tester.engine.interrupts import TIME_LIMIT
 from tester.judge.applied_commands import IN_ORDER, SAME_COMMAND
 from tester.judge.commitment import COMMIT_AFTER_CHECK, ON_A_MAJORITY, OWN_TERM
 from tester.judge.data_races import NO_RACE
+from tester.judge.election_timers import TIMER_RESET
 from tester.judge.graded_rules import STEADY_TERM, TAKES_SNAPSHOTS
 from tester.judge.progress import LEADER_IN_TIME, SAME_TERM
 from tester.judge.trace.run_elements import Call, Note, RunTrace
@@ -108,7 +109,8 @@ def _add_verdict(draft: Draft) -> None:
     """Adds the events of the verdict, and marks the one that is the failure."""
     verdict = draft.verdict
     events = {number: draft.add_event(number) for number in verdict.events}
-    blamed = events.get(verdict.blamed_event)
+    # The search for code begins at the message that should have reset the timer, but the election is the failure.
+    blamed = events.get(draft.last if verdict.breaks(TIMER_RESET) else verdict.blamed_event)
     if blamed is not None and _is_report(draft, verdict.blamed_event):  # its text would only repeat the verdict
         draft.remove(blamed)
     elif blamed is not None and _blames_an_event(verdict):

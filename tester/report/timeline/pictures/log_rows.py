@@ -19,7 +19,7 @@ from tester.judge.commitment import ON_A_MAJORITY, OWN_TERM
 from tester.judge.following import KEEPS_ACKNOWLEDGED, KEEPS_ITS_LOG
 from tester.judge.log_matching import TERMS_RISE
 from tester.judge.recoverable import OF_SAVES
-from tester.judge.saved_first import ENTRIES_SAVED, EVERY_TERM_SAVED
+from tester.judge.saved_first import EVERY_TERM_SAVED
 from tester.judge.trace.message_text import words
 from tester.judge.trace.raft_exchanges import Append, Vote
 from tester.judge.trace.run_elements import Note
@@ -100,7 +100,7 @@ def _rows_of(scene: Scene, server: str) -> Iterator[LogRow]:
         term = "" if copy.term is None else f"term {copy.term}"
         values = ", ".join(filter(None, (term, copy.vote, _if_unread(scene, copy))))
         row = _row(server, copy.log, f"after a restart from its disk: {values}".removesuffix(": "))
-        yield _with_lacking(row, scene.index) if copy.log and scene.verdict.breaks(ENTRIES_SAVED) else row
+        yield _with_lacking(row, scene.index) if copy.log else row
 
 
 def _row(server: str, log: Log | None, note: str) -> LogRow:

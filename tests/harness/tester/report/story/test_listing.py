@@ -8,6 +8,7 @@ from typing import Any
 import pytest
 from rich.cells import cell_len
 
+from labrpc.analysis.recording.recording import ServerState
 from labrpc.base.verdict import ASSERTION
 from labrpc.wire.codec import Record, encode
 from labrpc.wire.journal import (
@@ -105,10 +106,13 @@ def test_all_of_it_has_what_is_routine_too():
         (Annotated(5, "1", "vote", "granted"), "1 [vote] granted"),
         (Reported(5, "1", "died", "thread x died", "", ""), "1 thread x died"),
         (applied(5, "1", 7, "y"), "1 applies 7: y"),
-        (sent(5, 9, "1", "2", "install_snapshot", last_included_index=4, term=1), "1>2 snapshot up to 4, term 1"),
+        (
+            sent(5, 9, "1", "2", "install_snapshot", last_included_index=4, term=1),
+            "1>2 snapshot up to 4, term 1 (sent)",
+        ),
         (
             sent(5, 9, "1", "2", "append_entries", term=1, prev_log_index=3, entries=[ENTRY] * 2),
-            "1>2 append 4–5 (of term 3), term 1",
+            "1>2 append 4–5 (of term 3), term 1 (sent)",
         ),
     ],
     ids=lambda value: value.split()[-1] if isinstance(value, str) else "",
@@ -123,7 +127,7 @@ def test_who_stands_though_a_leader_was_heard_is_told_for_how_long_it_was_not():
     events = [*ELECTION[:7], append, Delivered(210_000_000, 7), stands]
     golden(story(events)[-2])
     again = sent(600_000_000, 9, "2", "0", "request_vote", term=5, candidate_id=2)
-    assert story([*events, again])[-2] == "2 candidate, term 5"
+    assert story([*events, again])[-2] == "2 asks for votes, term 5"
 
 
 def test_a_vote_request_that_is_sent_late_makes_no_candidate_of_a_leader_or_of_who_follows_it():
@@ -131,7 +135,7 @@ def test_a_vote_request_that_is_sent_late_makes_no_candidate_of_a_leader_or_of_w
     late = [sent(70, 21, "0", "2", "request_vote", term=3), sent(80, 22, "1", "2", "request_vote", term=3)]
     events = [*ELECTION[:10], Delivered(50, 4), follows, *late]
     roles = [event.text for event in listing_of(read(events)).events if event.kind == Kind.ROLE]
-    assert roles == ["candidate, term 3", "leader, term 3"]
+    assert roles == ["asks for votes, term 3", "acts as leader, term 3"]
 
 
 def test_an_interval_has_a_row_where_it_begins_and_one_where_it_ends():
@@ -211,7 +215,7 @@ def test_a_blocked_message_of_another_service_is_listed_and_a_retransmission_onl
 def test_a_vote_that_comes_when_its_election_is_over_says_so():
     newer = sent(25, 7, "0", "1", "request_vote", term=4, candidate_id=0)
     *_, last = story([*ELECTION[:7], newer, Delivered(30, 3)])
-    assert last == "1>0 yes, term 3 (to vote? term 3; arrives in term 4) (sent at 0.000 s)"
+    assert last == "1>0 yes, term 3 (to vote? term 3; arrives after a message of term 4) (sent at 0.000 s)"
 
 
 def test_an_append_that_comes_twice_is_told_where_it_comes_again():
@@ -253,7 +257,7 @@ def test_a_reply_names_its_request_unless_that_is_the_last_one_above_it():
         *(sent(n, n, "0", "1", "append_entries", term=3, prev_log_index=n, entries=[ENTRY]) for n in (1, 2)),
         *(sent(5, 2 + n, "1", "0", "append_entries", n, term=3, success=False) for n in (1, 2)),
     ]
-    assert story(events)[-2:] == ["1>0 refused, term 3 (to append 2)", "1>0 refused, term 3"]
+    assert story(events)[-2:] == ["1>0 refused, term 3 (to append 2) (sent)", "1>0 refused, term 3 (sent)"]
 
 
 def test_a_second_vote_is_one_for_the_same_term_of_the_request_whatever_term_the_replies_have():
@@ -269,7 +273,7 @@ def test_a_second_vote_is_one_for_the_same_term_of_the_request_whatever_term_the
 def test_a_pre_vote_does_not_look_like_a_vote():
     ask = sent(1, 1, "0", "1", "request_vote", term=3, pre_vote=True)
     answer = sent(2, 2, "1", "0", "request_vote", 1, term=2, vote_granted=True)
-    assert story([ask, answer]) == ["0>1 pre-vote? term 3", "1>0 yes to a pre-vote, term 3"]
+    assert story([ask, answer]) == ["0>1 pre-vote? term 3 (sent)", "1>0 yes to a pre-vote, term 3 (sent)"]
 
 
 # ------------------------------------------------------------------ lanes
@@ -312,8 +316,10 @@ def test_where_nothing_is_worth_a_row_the_listing_is_empty():
 def test_by_default_the_end_is_listed_after_the_faults_in_force_and_the_lanes_say_who_is_the_leader():
     applies = (applied(1_000 + number, "0", 500 - number, 0) for number in range(500))
     events = [*ELECTION, Faulted(200, "disconnect", "2"), *applies]
+    trace = read(events)
+    trace.states = [ServerState(10, 3, "0", "C", 3), ServerState(30, 8, "0", "L", 3)]
 
-    listing = listing_of(read(events), most=LAST_EVENTS)
+    listing = listing_of(trace, most=LAST_EVENTS)
 
     fault, fold, *last = told(listing)
     hidden = len(story(events)) - LAST_EVENTS
@@ -326,7 +332,7 @@ def test_by_default_the_end_is_listed_after_the_faults_in_force_and_the_lanes_sa
 def test_printed_lines_do_not_take_the_place_of_events():
     chatter = (Printed(100 + number, str(number % 3), "main", f"line {number}") for number in range(5_000))
     shown = story([*ELECTION[:8], *chatter, *ELECTION[8:], Printed(9_000, "1", "main", "the end")], most=LAST_EVENTS)
-    assert {"1>0 yes, term 3", "0 leader, term 3"} <= set(shown)
+    assert {"1>0 yes, term 3", "0 acts as leader, term 3"} <= set(shown)
     assert shown[-1] == "1 » the end"
     assert len([line for line in shown if "»" in line]) == 12
 
@@ -377,6 +383,7 @@ def test_a_service_under_faults_is_drawn_whole_and_in_part():
 
 def test_a_long_run_is_read_at_its_end_with_the_roles_it_has_there():
     trace = read(MANY, last=50)
+    trace.states = [ServerState(20, 6, "1", "F", 3)]
     assert trace.left_out >= 400
     assert trace.events == len(MANY)
     assert len(trace.notes) <= 100
@@ -395,6 +402,6 @@ def test_a_picture_has_each_text_at_its_place_and_loads_nothing():
     texts = {text.text: float(text.get("x") or 0) for text in root.iter("{http://www.w3.org/2000/svg}text")}
     column = drawn(ELECTION)[0].index("server 1")
     assert texts["server 1"] == pytest.approx(12 + column * 7.8, abs=0.1)
-    assert "leader, term 3" in texts
+    assert any("acts as leader, term 3" in text for text in texts)
     assert "a &lt; b" in picture
     assert picture.count("http") == 1, "the name of the format alone"

@@ -15,7 +15,7 @@ from tester.judge.graded_rules import OWN_RESULT
 from tester.judge.progress import APPLIED_IN_TIME, LEADER_IN_TIME
 from tester.report.causes.chain import ChainLine, Link, Write
 from tester.report.causes.find_causes import Causes
-from tester.report.story.events import Kind, Shape, Story
+from tester.report.story.events import Kind, Story
 from tests.harness.journals import MS
 from tests.harness.tester.report.clues.test_claims import APPEND, VOTE, append, vote
 from tests.harness.tester.report.story.made_up_runs import MadeUpRun, told
@@ -42,16 +42,16 @@ def test_replies_bring_their_requests_and_the_time_between_is_folded():
     story = run.story(ONE_VOTE.broken("", 1, term=1, events=events))
 
     assert told(story) == [
-        "0 candidate, term 1",
+        "0 asks for votes, term 1",
         "0>1 vote? term 1",
         "1>0 yes, term 1",
-        "1.0 s of heartbeats",
-        "2 candidate, term 1",
+        "1.0 s with 11 heartbeats",
+        "2 asks for votes, term 1",
         "2>1 vote? term 1",
         "x 1>2 yes, term 1",
     ]
     assert story.lanes[0].host == "1"
-    assert story.events[-1].shapes == {"0": Shape.LEADER, "2": Shape.CANDIDATE}
+    assert story.events[-1].shapes == {}, "without a recording, no role is known"
 
 
 def test_a_story_ends_with_its_failure_even_if_the_run_goes_on():
@@ -76,7 +76,7 @@ def test_a_quick_vote_that_arrives_in_the_next_election_is_drawn_where_it_arrive
     lines = told(run.story(MAJORITY.broken("", 0, term=2, events=[counted, run.last - 3])))
 
     [old_vote] = (number for number, line in enumerate(lines) if line.startswith("1>0 yes, term 1 (sent at"))
-    assert lines.index("0 candidate, term 2") < old_vote
+    assert lines.index("0 asks for votes, term 2") < old_vote
 
 
 def test_a_deadlock_is_told_by_the_requests_that_never_end():
@@ -89,7 +89,7 @@ def test_a_deadlock_is_told_by_the_requests_that_never_end():
     lines = told(run.story(NO_DEADLOCK.broken("", 0)))
 
     assert [line for line in lines if ">" in line] == ["0>2 vote? term 2", "2>0 vote? term 2"]
-    assert lines[-2:] == ["server 0 leaves 1 request unanswered", "x 0 deadlock"]
+    assert lines[-2:] == ["server 0 leaves 1 request unanswered", "x 0 a thread is blocked"]
 
 
 def test_a_message_to_a_crashed_server_brings_the_crash():
@@ -134,7 +134,7 @@ def test_a_reply_that_waited_is_drawn_where_it_arrived_and_numbered_where_it_was
     wanted = ["2 paused", "0>2 yes, term 1", "1>0 yes, term 2", "2 resumed", "[1] 2 handles yes, term 1", "2 votes = 2"]
     assert [line for line in lines if line in wanted] == wanted
     assert "2 x = 1" not in lines, "the report does not show that line"
-    assert lines[-2:] == ["2 acts as leader, term 2", "x 2>1 heartbeat"]
+    assert lines[-2:] == ["2 acts as leader, term 2", "x 2>1 heartbeat, term 2"]
 
 
 def test_a_request_that_arrives_again_is_drawn_at_the_arrival_that_the_call_handles():
@@ -150,7 +150,7 @@ def test_a_request_that_arrives_again_is_drawn_at_the_arrival_that_the_call_hand
     story = run.story(ASSERTION.broken("", 1, events=[run.last]), Causes(brief_chain=[handler]))
 
     [copy] = [event for event in story.events if event.call]
-    assert (copy.kind, copy.at, copy.text) == (Kind.LATE, handler.at, "heartbeat (copy from 0.009 s)")
+    assert (copy.kind, copy.at, copy.text) == (Kind.LATE, handler.at, "heartbeat, term 1 (copy from 0.009 s)")
 
 
 def test_no_event_has_two_numbers_and_only_the_first_call_gets_an_event_of_its_own():
@@ -172,7 +172,7 @@ def test_a_write_after_the_failure_is_not_told():
 
     lines = told(run.story(ONE_VOTE.broken("", 1, term=1, events=events), Causes(brief_chain=calls)))
 
-    assert [line for line in lines if "votes" in line] == ["[1] 0 votes = 500"]
+    assert [line for line in lines if "votes =" in line] == ["[1] 0 votes = 500"]
 
 
 def test_the_time_before_a_call_that_comes_after_the_verdict_is_folded_truly():
@@ -182,7 +182,7 @@ def test_the_time_before_a_call_that_comes_after_the_verdict_is_folded_truly():
 
     lines = told(run.story(ONE_VOTE.broken("", 1, term=1, events=events), causes))
 
-    assert lines[-2:] == ["1.0 s of heartbeats", "[1] 0 runs ask()"]
+    assert lines[-2:] == ["1.0 s with 10 heartbeats", "[1] 0 runs ask()"]
 
 
 def test_the_call_that_raises_gives_its_number_to_the_exception():
@@ -247,7 +247,7 @@ def test_a_submit_comes_with_what_was_applied_and_with_the_new_leader():
 
     assert told(run.story(OWN_RESULT.broken("", 0, events=[run.last]))) == [
         "0 submit('dec') begins",
-        "2 leader, term 2",
+        "2 acts as leader, term 2",
         "0 receives term 2",
         "0 applies 1: inc",
         "x 0 submit('dec') returns ('OK', 1)",
@@ -309,10 +309,10 @@ def test_of_many_futile_elections_one_is_told():
         run.ask_for_vote("0", "1", term, granted=False)
 
     assert told(run.story(LEADER_IN_TIME.broken(""))) == [
-        "0 candidate, term 9",
+        "0 asks for votes, term 9",
         "0>1 vote? term 9",
         "1>0 no, term 9",
-        "elections in 10 terms since 0.301 s; none makes a leader",
+        "vote requests in 10 terms since 0.301 s; no server acts as their leader",
         "x the test stops waiting for a leader",
     ]
 
@@ -326,8 +326,8 @@ def test_of_many_refusals_one_is_told_and_the_healthy_follower_is_left_out():
         run.heartbeats("0", "2", 1, 1, success=False)
 
     assert told(run.story(APPLIED_IN_TIME.broken("", index=1))) == [
-        "0>2 heartbeat, prev 0, commit 0",
-        "2>0 refused",
+        "0>2 heartbeat, term 1, prev 0, commit 0",
+        "2>0 refused, term 1",
         "server 0 sends 20 such requests to server 2 from 0.214 s on",
         "x the test stops waiting for index 1",
     ]

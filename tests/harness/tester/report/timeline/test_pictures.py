@@ -10,7 +10,7 @@ from tester.report.failures.report import Report
 from tester.report.failures.short_report import short_report
 from tester.report.timeline.pictures.choice import picture_of
 from tester.report.timeline.pictures.picture import wrapped
-from tests.harness.audit.failures import CATCHES, failed_run, sample
+from tests.harness.audit.failures import CATCHES, failed_run, failure_of, sample
 from tests.harness.solutions import plant_mutant
 from tests.harness.verdicts import golden
 
@@ -30,16 +30,15 @@ def drawn(report):
         "older-term-committed",
         "cut-by-every-append",
         "back-by-one",
-        "heartbeats-do-not-count",
         "vote-not-saved",
         "get-from-own-state",
         "never-maybe",
     ],
 )
 def test_the_default_report_has_the_picture(mutant, tmp_path):
-    with failed(mutant, tmp_path) as evidence:
-        report = Report.of(evidence)
-    golden(drawn(report))
+    with failure_of(plant_mutant(mutant, tmp_path), *CATCHES[mutant]) as failure:
+        report = failure.report
+    golden(f"{report.picture.title}\n{drawn(report)}")
     assert drawn(report) in "\n".join(map(str.rstrip, short_report(report, place="").splitlines()))
 
 

@@ -6,32 +6,25 @@ import re
 
 import pytest
 
+from labrpc.analysis.recording.recording import Log, ServerState
 from labrpc.base.code_rules import ENDS_AFTER_KILL, THREADS_SURVIVE
 from labrpc.wire.codec import encode
-from labrpc.wire.journal import Booted, Returned, Saved, Saving, Stopped
-from tester.judge.answers import NEWER_TERM
+from labrpc.wire.journal import Booted, Returned, Stopped
 from tester.judge.commitment import ON_A_MAJORITY
-from tester.judge.election_timers import TIMER_RESET
 from tester.judge.elections import ONE_LEADER
 from tester.judge.following import KEEPS_ACKNOWLEDGED
 from tester.judge.linearizability import LINEARIZABLE
 from tester.judge.progress import LEADER_IN_TIME
-from tester.judge.recoverable import RECOVERABLE
-from tester.judge.saved_first import TERM_SAVED
 from tester.judge.trace.journal_reader import read
 from tester.report.causes.named_events import answerers, last_interruption
 from tester.report.timeline.pictures.choice import picture_of
-from tester.report.timeline.pictures.log_rows import LACKING, log_rows
+from tester.report.timeline.pictures.log_rows import LACKING, observed_rows, rows_by_messages
 from tester.report.timeline.pictures.picture import Scene
-from tests.harness.tester.report.clues.test_claims import APPEND, VOTE, Story, append, vote
+from tests.harness.tester.report.clues.test_claims import APPEND, Story, append
 
 
 def drawn(story, verdict):
     return " ".join(word for line in picture_of(read(story.events), verdict).lines for word in line.plain.split())
-
-
-def save(story, server, number, size):
-    story.add(Saving, server, number, size, -1, 0)
 
 
 def restart(story, server):
@@ -41,58 +34,48 @@ def restart(story, server):
     return len(story.events)
 
 
-@pytest.mark.parametrize(
-    ("rule", "title"),
-    [
-        (LEADER_IN_TIME, "The elections"),
-        (TIMER_RESET, "The elections"),
-        (THREADS_SURVIVE, None),
-        (ENDS_AFTER_KILL, None),
-        (ONE_LEADER, None),
-        (NEWER_TERM, None),
-    ],
-    ids=lambda value: getattr(value, "name", ""),
-)
-def test_only_a_verdict_about_elections_over_time_has_the_strips(rule, title):
-    story = Story()
-    story.rpc("0", "1", VOTE, vote(1), term=1, vote_granted=False)
-    picture = picture_of(read(story.events), rule.broken("", "0", term=1))
-    assert (picture and picture.title) == title
-
-
-@pytest.mark.parametrize("has_begun_another", [False, True])
-def test_the_save_that_a_verdict_probed_is_complete(has_begun_another):
-    story = Story()
-    save(story, "0", 1, 11)
-    if has_begun_another:
-        save(story, "0", 2, 22)
-    story.add(Saved, "0", 1)
-    text = drawn(story, RECOVERABLE.broken("", "0", events=[len(story.events)], lost="vote"))
-    assert re.search(r"\(11 bytes\).*was complete", text)
-
-
-def test_a_term_that_was_lost_in_a_crash_is_not_explained_by_a_later_save():
-    story = Story()
-    save(story, "0", 1, 11)
-    booted = restart(story, "0")
-    save(story, "0", 2, 22)
-    story.add(Saved, "0", 2)
-    story.send("0", "1", VOTE, **vote(1))
-    text = drawn(story, TERM_SAVED.broken("", "0", term=2, events=[booted, len(story.events)]))
-    assert re.search(r"\(11 bytes\).*still under way", text)
-
-
-def test_an_entry_that_a_follower_lacks_is_not_drawn_as_present():
+def replicated():
+    """Returns a run in which server 1 has acknowledged three entries of term 1."""
     story = Story()
     story.rpc("0", "1", APPEND, append(1, 0, 1, 1, 1), term=1, success=True)
-    rows = log_rows(Scene(read(story.events), KEEPS_ACKNOWLEDGED.broken("", "1", index=2)))
-    assert [row.terms for row in rows if row.server == "1"] == [[0, 1, LACKING, 0]]
+    return read(story.events)
+
+
+def holding(at, count):
+    return ServerState(at, 0, "1", "F", 1, 0, Log(1, ((1, count),)))
+
+
+@pytest.mark.parametrize(
+    "rule", [LEADER_IN_TIME, THREADS_SURVIVE, ENDS_AFTER_KILL, ONE_LEADER], ids=lambda rule: rule.name
+)
+def test_a_verdict_that_is_not_about_logs_has_no_picture_of_them(rule):
+    assert picture_of(replicated(), rule.broken("", "0", term=1)) is None
+
+
+def test_entries_that_a_follower_has_lost_are_drawn_only_in_its_earlier_log():
+    trace = replicated()
+    trace.states = [holding(1, 3), holding(2, 1)]
+    rows = observed_rows(Scene(trace, KEEPS_ACKNOWLEDGED.broken("", "1", index=3)))
+    assert [row.terms for row in rows if row.server == "1"] == [{1: 1, 2: 1, 3: 1}, {1: 1, 2: LACKING, 3: LACKING}]
+
+
+def test_the_logs_are_those_of_the_failure_and_not_of_the_end_of_the_run():
+    trace = replicated()
+    trace.states = [holding(1, 1), holding(3, 3)]
+    rows = observed_rows(Scene(trace, ON_A_MAJORITY.broken("", "0", index=3), moment=2))
+    assert [row.last_index for row in rows if row.server == "1"] == [1]
+
+
+def test_without_a_recording_the_picture_says_that_it_shows_acknowledgements():
+    picture = picture_of(replicated(), KEEPS_ACKNOWLEDGED.broken("", "1", index=3))
+    assert "acknowledged" in picture.title
+    assert picture.lines[2].plain.split()[:5] == ["server", "1", "1", "1", "1"]
 
 
 def test_an_entry_that_a_reply_may_have_acknowledged_is_not_drawn_as_missing():
     story = Story()
     story.rpc("0", "1", APPEND, append(1, 0, 1, 1), term=1, success=True, follower=1)
-    rows = log_rows(Scene(read(story.events), ON_A_MAJORITY.broken("", "0", index=2)))
+    rows = rows_by_messages(Scene(read(story.events), ON_A_MAJORITY.broken("", "0", index=2)))
     assert [row.last_index for row in rows] == [2, 2, 0]
 
 
