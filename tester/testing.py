@@ -65,6 +65,7 @@ from tester.judge.elections import MAJORITY, ONE_VOTE
 from tester.judge.following import CONSISTENCY_CHECK, KEEPS_ACKNOWLEDGED, KEEPS_ITS_LOG, TELLS_ITS_TERM
 from tester.judge.graded_rules import (
     COMMITS_IN_TIME,
+    DELETED_IN_TIME,
     DISTINCT_RESULTS,
     FEW_RPCS,
     MOVE_ANSWERS,
@@ -102,6 +103,7 @@ __all__ = [
     "CERTAIN_VERSION",
     "COMMITS_IN_TIME",
     "CONSISTENCY_CHECK",
+    "DELETED_IN_TIME",
     "DELETE_AFTER_INSTALL",
     "DEPOSED_WITH_PUTS",
     "DISTINCT_RESULTS",

@@ -7,11 +7,12 @@ clerk.put("x", "1", 0) --call from the test--> Clerk on its host --KV.put--> ser
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Iterator
 from typing import TYPE_CHECKING, Any
 
 from labrpc import shard_of
-from labrpc.base.host_names import host_title
+from labrpc.base.host_names import group_of, host_title
 from labrpc.base.verdict import Rule, Verdict, callers_place
 from labrpc.errors import CodeFault, UsageError
 from labrpc.wire.journal import Booted
@@ -244,15 +245,35 @@ class Clerks:
         self._servers = cluster.names
         self._count = 0
         self._possible_since = 0
+        self._hosts_in_a_call: list[str] = []
         cluster.journal.listeners.append(self.rules.observe)
         cluster.network.listeners.append(self._network_changed)
         cluster.journal.subscribe(self._booted, [Booted])
 
     def call(self, host: str, control: str, *args: Any) -> Any:
         """Calls a method of a client's program. Its time limit starts anew at each `obstacle_ends`."""
-        return self.coordinator.control(
-            host, control, *args, limit_ns=self.patience_ns, possible_since=lambda: self._possible_since
-        )
+        self._hosts_in_a_call.append(host)
+        try:
+            return self.coordinator.control(
+                host, control, *args, limit_ns=self.patience_ns, possible_since=lambda: self._start_of_limit(host)
+            )
+        finally:
+            self._hosts_in_a_call.remove(host)
+
+    def _start_of_limit(self, host: str) -> int:
+        # A test may keep `host` disconnected until another client's call returns. If that call hangs, it is to blame.
+        own_groups = self._groups_in_reach(host)
+        if any(own_groups < self._groups_in_reach(other) for other in self._hosts_in_a_call):
+            return self.coordinator.now
+        return self._possible_since
+
+    def _groups_in_reach(self, host: str) -> set[str]:
+        """Returns the groups in which `host` can exchange messages with a majority of the servers."""
+        is_open = self.coordinator.network.is_open
+        reached_servers = [server for server in self._servers if is_open(host, server) and is_open(server, host)]
+        reached_by_group = Counter(map(group_of, reached_servers))
+        size_by_group = Counter(map(group_of, self._servers))
+        return {group for group, size in size_by_group.items() if 2 * reached_by_group[group] > size}
 
     def obstacle_ends(self) -> None:
         """Records that the test has ended a fault, restarted a server or released a lock. A client may have waited."""

@@ -13,16 +13,17 @@ from typing import Any
 
 from labrpc import SHARDS, Configuration
 from labrpc.base.host_names import group_of, host_title
+from labrpc.base.verdict import Verdict
 from labrpc.errors import CodeFault, UsageError
 from labrpc.wire.journal import Sent
-from labrpc.wire.journal_search import latest
+from labrpc.wire.journal_search import latest, naming
 from tester.clusters.clerks import Clerk, Clerks
 from tester.clusters.cluster import Cluster
 from tester.clusters.examining import latest_result
 from tester.clusters.run import Run
 from tester.clusters.service_cluster import WithClerks
 from tester.judge.control_results import RESULT_TYPES, checked
-from tester.judge.graded_rules import CHANGE_SUCCEEDS, NOT_LEFT_FROZEN, RIGHT_CONFIGURATION
+from tester.judge.graded_rules import CHANGE_SUCCEEDS, DELETED_IN_TIME, NOT_LEFT_FROZEN, RIGHT_CONFIGURATION
 from tester.judge.raft_judge import RaftJudge
 from tester.judge.shard_rules import ShardRules
 from tester.judge.trace.payload_decoding import message_body
@@ -246,7 +247,8 @@ class ShardCluster(WithClerks, Cluster):
         """Reads the published configuration into `configuration`. No change may be under way.
 
         Raises:
-            AssertionError: it is not among those `allowed`, or a shard is left frozen.
+            AssertionError: it is not among those `allowed`, or a frozen shard has not been installed. A missing delete
+                is only a warning, unless the test is about `DELETED_IN_TIME`.
         """
         found, expected = self.controller.current(), list(allowed)
         change = latest_result("change_to", "recover")
@@ -255,15 +257,26 @@ class ShardCluster(WithClerks, Cluster):
                 raise RIGHT_CONFIGURATION.failed(
                     f"{when}, current() returned {described(found)}, expected {' or '.join(map(described, expected))}"
                 )
-        for move in self.rules.left_frozen():
-            with self.examining(change, latest(Sent, functools.partial(_asks_for, move))):
-                raise NOT_LEFT_FROZEN.failed(
-                    f"{when}, no answer shows that group {move.group} has deleted shard {move.shard}, which it froze "
-                    f"for configuration {move.number} (the controller must delete a shard at its old group before the "
-                    "configuration is published)",
-                    shard=move.shard,
-                )
+        for freeze in self.rules.left_frozen():
+            verdict = self._unfinished_move(freeze, when)
+            request = latest(Sent, functools.partial(_asks_for, freeze))
+            self.coordinator.rule_broken(naming(verdict, self.journal, change, request))
         self.configuration = found
+
+    def _unfinished_move(self, freeze: Move, when: str) -> Verdict:
+        """Returns the verdict on a `freeze` that no delete has followed."""
+        if self.rules.has_installed(freeze.shard, freeze.number):  # the old copy only wastes space
+            return DELETED_IN_TIME.broken(
+                f"{when}, no answer shows that group {freeze.group} has deleted shard {freeze.shard}, which it froze "
+                f"for configuration {freeze.number} (the controller must delete a shard at its old group before the "
+                "configuration is published)",
+                shard=freeze.shard,
+            )
+        return NOT_LEFT_FROZEN.broken(
+            f"{when}, no answer shows that another group has installed shard {freeze.shard}, which group "
+            f"{freeze.group} froze for configuration {freeze.number} (until then, no group may serve that shard)",
+            shard=freeze.shard,
+        )
 
     # -------------------------------------------------------------- controllers
 

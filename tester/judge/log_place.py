@@ -22,7 +22,7 @@ def log_place(operation: Operation, applied: AppliedLogs) -> str:
     indices = _indices(operation, applied)
     if indices:
         return f"was applied at index {indices[0]}" if len(indices) == 1 else ""
-    return "" if indices is None else "never entered the log"
+    return "" if indices is None else "was not applied during the call"
 
 
 def log_index(operation: Operation, applied: AppliedLogs) -> int | None:

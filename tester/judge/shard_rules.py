@@ -240,6 +240,10 @@ class ShardRules:
         """Whether a group has installed a shard."""
         return bool(self._installed)
 
+    def has_installed(self, shard: int, number: int) -> bool:
+        """Whether a group has installed `shard` for the configuration with this number."""
+        return (shard, number) in self._installed
+
     def has_lost_its_state(self, shard: int, number: int) -> bool:
         """Whether the latest freeze with this number returned another state than the first, as after a delete."""
         states = self._states.get((shard, number))
@@ -268,12 +272,12 @@ class ShardRules:
         )
         is_ignored = _is_ignored(move, highest)
 
-        def violation(rule: Rule, text: str) -> None:
+        def violation(rule: Rule, text: str, earlier: Sequence[int] = ()) -> None:
             if is_ignored:
                 more = "; the group must ignore this request because of its configuration number"
-                self._violation(NO_STRAY_REQUEST, event, move.shard, text, more)
+                self._violation(NO_STRAY_REQUEST, event, move.shard, text, more, earlier=earlier)
             else:
-                self._violation(rule, event, move.shard, text)
+                self._violation(rule, event, move.shard, text, earlier=earlier)
 
         first, group = self._first_sent.get((move.kind, *change), (event.source, move.group))
         if not is_ignored:
@@ -286,18 +290,35 @@ class ShardRules:
             violation(ONE_OWNER, text)
         if move.kind == INSTALL:
             self._installs[place] = max(self._installs.get(place, 0), move.number)
-            if body.fields.get("state") not in self._states.get(change, ()):
+            if change not in self._states:
+                violation(INSTALLS_WHAT_FROZE, *self._missing_step(sent, move, FREEZE))
+            elif body.fields.get("state") not in self._states[change]:
                 text = (
                     f"{sent} with the wrong state; the state must be exactly what a freeze request for that shard and "
                     "configuration has returned"
                 )
                 violation(INSTALLS_WHAT_FROZE, text)
         if move.kind == DELETE and change not in self._installed:
+            violation(DELETE_AFTER_INSTALL, *self._missing_step(sent, move, INSTALL))
+
+    def _missing_step(self, sent: str, move: Move, kind: str) -> tuple[str, list[int]]:
+        """Returns the text and the earlier events of a verdict on `move`, which had to follow a step of this `kind`."""
+        answers = self._answers.get(move.shard, [])
+        for answer in answers:
+            if (answer.move.kind, answer.move.number) == (kind, move.number):
+                why = "that configuration number was not new to the group"
+                return f"{sent}, but group {answer.move.group} had to ignore {answer}, because {why}", [answer.event]
+        if answers and answers[-1].move.kind == kind:
             text = (
-                f"{sent} before any group had answered the shard's install request with OK (until then, the old group "
-                "has the only copy)"
+                f"{sent}, but the preceding {kind} request was for configuration {answers[-1].move.number} (all "
+                "requests of a move carry the number of the new configuration)"
             )
-            violation(DELETE_AFTER_INSTALL, text)
+            return text, [answers[-1].event]
+        text = (
+            f"{sent} before any group had answered that move's {kind} request with OK (a shard is first frozen, then "
+            "installed, and then deleted)"
+        )
+        return text, []
 
     def _move_answered(self, move: Move, highest: _Answer | None, event: Sent) -> None:
         reply = message_body(event.payload)

@@ -6,6 +6,7 @@ import pytest
 
 from tester.testing import (
     DELETE_AFTER_INSTALL,
+    DELETED_IN_TIME,
     FOR_LONG_WAITS,
     FROZEN_REFUSES,
     FROZEN_SAYS_SO,
@@ -118,6 +119,7 @@ def test_group_joins(shard_cluster):
 
 
 @part("5A", points=3)
+@about(DELETED_IN_TIME)
 def test_moved_shards_are_freed(shard_cluster):
     """After a move, the snapshots of two groups together are hardly larger than that of one was.
 

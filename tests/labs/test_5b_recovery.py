@@ -10,6 +10,7 @@ from __future__ import annotations
 import pytest
 
 from tester.testing import (
+    DELETED_IN_TIME,
     NO_STRAY_REQUEST,
     ONLY_OLD_IS_OLD,
     RECOVERY,
@@ -122,7 +123,7 @@ def test_groups_restart_in_a_change(shard_cluster):
 
 
 @part("5B", points=15)
-@about(RECOVERY, ONLY_OLD_IS_OLD)
+@about(RECOVERY, ONLY_OLD_IS_OLD, DELETED_IN_TIME)
 def test_controller_dies_at_each_request(shard_cluster):
     """A controller dies before its first request, the next one before its second, and so on, while clerks go on.
 

@@ -2,6 +2,11 @@
 
 from __future__ import annotations
 
+import pytest
+
+from labrpc.base.code_rules import CALLS_RETURN
+from labrpc.base.verdict import Verdict
+from labrpc.errors import CodeFault
 from tester.clusters.clerks import RIGHT_RESULT
 from tester.clusters.run import Run
 from tester.clusters.service_cluster import KVCluster, ReplicatedKVCluster
@@ -9,7 +14,7 @@ from tester.clusters.txn_cluster import TxnCluster
 from tester.judge.control_results import RESULT_TYPES
 from tester.judge.linearizability import LINEARIZABLE
 from tester.porcupine import KvOutput, Operation
-from tests.harness.verdicts import breaks
+from tests.harness.verdicts import assert_breaks, breaks
 
 
 def test_a_refused_put_names_the_server_that_gave_its_version():
@@ -45,6 +50,27 @@ def test_an_operation_that_has_not_returned_can_be_blamed():
         cluster.sleep(1)
         with breaks(RIGHT_RESULT, clerk.name, call="get"):
             clerk.demand(waiting.done, "expected an answer")
+
+
+@pytest.mark.parametrize(
+    "hinder",
+    [
+        pytest.param(lambda network: network.disconnect("c0"), id="disconnected"),
+        pytest.param(lambda network: network.partition(["c0", 0], [1, 2]), id="with a minority"),
+        pytest.param(lambda network: [network.cut(server, "c0") for server in range(3)], id="without replies"),
+    ],
+)
+def test_a_clerk_that_the_test_hinders_is_not_blamed_for_another_clerks_hang(hinder):
+    with ReplicatedKVCluster(Run(1), 3) as cluster:
+        cluster.clerks.patience_ns = 1_000_000_000
+        hindered, hanging = cluster.clerk(), cluster.clerks.boot(["0"])
+        cluster.crash(0)
+        hinder(cluster.network)
+        cluster.spawn(hindered.get, "k")
+        cluster.sleep(0.1)
+        with pytest.raises(CodeFault) as caught:
+            hanging.get("k")
+    assert_breaks(Verdict.of(caught.value), CALLS_RETURN, hanging.name)
 
 
 def test_two_conflicting_puts_of_one_clerk_are_told_apart():

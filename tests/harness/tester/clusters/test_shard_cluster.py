@@ -11,11 +11,12 @@ from labrpc.base.verdict import ASSERTION, Verdict
 from tester.clusters.run import Options, Run
 from tester.clusters.shard_cluster import ShardCluster
 from tester.clusters.shard_traffic import Keys
+from tester.clusters.subjects.subject import SUBJECT_OCCURS
 from tester.course.rules.course_rules import load_course
 from tester.engine.sandboxed import sandboxed_run
 from tester.instructor.planted_changes import ChangedSolution, Replacement
 from tester.judge.clerk_rules import CERTAIN_VERSION
-from tester.judge.graded_rules import NOT_LEFT_FROZEN
+from tester.judge.graded_rules import DELETED_IN_TIME, NOT_LEFT_FROZEN
 from tester.judge.shard_rules import (
     DELETE_AFTER_INSTALL,
     FROZEN_REFUSES,
@@ -45,7 +46,8 @@ from tests.harness.verdicts import assert_breaks, golden
         ("number-deleted-with-its-shard", "test_requests_come_again", OLD_IS_REFUSED),
         ("install-again-is-old", "test_requests_come_again", ONLY_OLD_IS_OLD),
         ("current-read-before-next", "test_controller_returns_at_each_request", ONE_OWNER),
-        ("published-before-deleted", "test_controller_dies_at_each_request", NOT_LEFT_FROZEN),
+        ("published-before-deleted", "test_controller_dies_at_each_request", DELETED_IN_TIME),
+        ("empty-shard-not-moved", "test_group_joins", NOT_LEFT_FROZEN),
         ("maybe-forgotten-between-groups", "test_put_across_a_move", CERTAIN_VERSION),
         ("deleted-shard-keeps-its-keys", "test_moved_shards_are_freed", ASSERTION),
         ("whole-group-frozen", "test_shards_answer_while_others_move", ASSERTION),
@@ -58,6 +60,28 @@ def test_a_mistake_is_named(tmp_path, mutant, test, rule):
     error = attempt(test, 1, solution=plant_mutant(mutant, tmp_path))
     assert_breaks(Verdict.of(error), rule)
     golden(str(error))
+
+
+DELETE = 'err = source.insist("KV.delete", DeleteArgs(shard, new.number)).err'
+LATE_DELETE = (
+    'import threading; threading.Timer(1, source.insist, ["KV.delete", DeleteArgs(shard, new.number)]).start()'
+)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("delete", "test", "rule"),
+    [
+        pytest.param(LATE_DELETE, "test_one_clerk_during_changes_unreliable", None, id="late, elsewhere"),
+        pytest.param(LATE_DELETE, "test_moved_shards_are_freed", DELETED_IN_TIME.name, id="late, in its test"),
+        pytest.param("pass", "test_group_joins", None, id="never, elsewhere"),
+        pytest.param("pass", "test_one_clerk_during_changes_unreliable", SUBJECT_OCCURS.name, id="never, as a subject"),
+    ],
+)
+def test_only_the_tests_about_deletes_demand_them(tmp_path, delete, test, rule):
+    ChangedSolution("untidy", ROOT, "", [Replacement("shardkv/controller.py", DELETE, delete)]).write(tmp_path)
+    error = attempt(test, 1, solution=tmp_path)
+    assert (error and Verdict.of(error).rule) == rule
 
 
 def test_the_raft_of_a_group_is_judged(tmp_path):

@@ -41,9 +41,9 @@ def test_the_entry_of_an_operation_is_found_however_a_service_wraps_it(operation
     assert log_place(operation, applies.logs) == "was applied at index 2"
 
 
-def test_an_operation_that_no_entry_is_has_answered_without_the_log():
+def test_an_operation_that_matches_no_entry_of_its_time_was_not_applied():
     applies = Applies((5, GetArgs("x")), (25, GetArgs("y")), (35, GetArgs("x")), (36, PutArgs("x", "b", 1)))
-    assert log_place(GET, applies.logs) == "never entered the log"
+    assert log_place(GET, applies.logs) == "was not applied during the call"
 
 
 def test_an_operation_that_has_not_returned_may_take_effect_at_any_time():

@@ -22,6 +22,7 @@ from tester.judge.shard_rules import (
     ONLY_OLD_IS_OLD,
     ShardRules,
 )
+from tests.harness.verdicts import golden
 
 SHARD = shard_of("k")
 
@@ -33,12 +34,14 @@ class Wire:
 
     def __init__(self, *, judges_answers: bool = True) -> None:
         self.broken: list[Rule] = []
+        self.verdicts: list[Verdict] = []
         self.journal = Journal()
         self.rules = ShardRules(self, judges_answers=judges_answers)
         self.journal.subscribe(self.rules.observe, ShardRules.observes)
 
     def rule_broken(self, verdict: Verdict) -> None:
         self.broken.append(RULES[verdict.rule])
+        self.verdicts.append(verdict)
 
     def send(self, source: str, target: str, method: str, body: Any, reply_to: int = 0) -> Sent:
         payload = encode(Record("Message", body) if isinstance(body, dict) else body)
@@ -145,6 +148,25 @@ def test_a_shard_is_left_frozen_until_it_is_deleted_or_comes_back(moves, numbers
     for move in moves:
         wire.move(*move)
     assert [move.number for move in wire.rules.left_frozen()] == numbers
+
+
+@pytest.mark.parametrize(
+    ("moves", "events"),
+    [
+        pytest.param([("freeze", 1, 1), MOVE[1]], (2, 3), id="a freeze with the old number"),
+        pytest.param([*MOVE[:2], ("delete", 1, 3)], (4, 5), id="a delete with the next number"),
+        pytest.param([*MOVE, ("install", 1, 3)], (7,), id="no freeze"),
+        pytest.param([MOVE[0], ("install", 1, 2), MOVE[2]], (4, 5), id="an install at the old group"),
+        pytest.param([MOVE[0], ("install", 2, 2, "OK", "other data")], (3,), id="another state"),
+    ],
+)
+def test_a_verdict_tells_a_wrong_number_from_a_wrong_state_and_a_missing_step(moves, events):
+    wire = Wire()
+    for move in moves:
+        wire.move(*move)
+    [verdict] = wire.verdicts
+    assert verdict.events == events
+    golden(verdict.text)
 
 
 def test_an_ignored_install_is_no_move():
