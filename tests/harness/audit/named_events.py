@@ -25,6 +25,7 @@ PLACES_WITHOUT_EVENTS = {
     "labrpc/simulation/event_loop.py:_run_clock": "the whole run is too long",
     "tester/clusters/leader_changes.py:_demand_a_get_at": _ABSENT,
     "tester/clusters/service_cluster.py:_miscounted": _CALLER,
+    "tester/clusters/shard_cluster.py:_unfinished_move": _CALLER,
     "tester/clusters/storm/adversary.py:_job": "it narrows a type",
     "tester/clusters/storm/calm.py:converge": "it narrows a type",
     "tester/clusters/subjects/of_raft.py:_await_heartbeats": _ABSENT,
