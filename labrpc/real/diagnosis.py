@@ -8,6 +8,7 @@ from __future__ import annotations
 import os
 from types import FrameType
 
+from labrpc.base.host_names import host_title
 from labrpc.hosts.coroutines import waiting_tasks
 from labrpc.hosts.thread_states import StackLine, ThreadState, site_of
 from labrpc.real.threads import ThreadedHost
@@ -54,7 +55,7 @@ def _state(host: ThreadedHost, stack: list[FrameType]) -> str:
     code = inner[0 if inner is not stack else -1].f_code
     if code is type(host).call.__code__:
         variables = inner[0].f_locals
-        return f"waits for the reply of {variables['target']} to {variables['method']}"
+        return f"waits for the reply of {host_title(variables['target'])} to {variables['method']}"
     if code is type(host).sleep.__code__:
         return "sleeps"
     module = os.path.basename(code.co_filename).removesuffix(".py")

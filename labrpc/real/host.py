@@ -227,7 +227,7 @@ class RealHost(HostBase):
         except CodecError as error:
             self.misuse(f"call of {method}: {error}")
             raise
-        self._warn_if_on_loop(f"waits for the reply of {target} to {method}")
+        self._warn_if_on_loop(f"waits for the reply of {host_title(target)} to {method}")
         pending = _PendingCall()
         with self._mu:
             self._call_count += 1

@@ -455,11 +455,12 @@ class Clerks:
             return
         story = self.story()
         more, servers, index = self._describe_effects(found.named, story)
-        is_refused = any(_ended_in(operation, "VERSION") for operation in found.named)
         if (put := self._refused_writer(found.culprit)) is not None:
             more += f"; {host_title(host_of(put))}'s {_describe_result(put)}, though the get returned its value"
             if put not in found.named:
                 found = found._replace(named=[*found.named, put])
+            found = found._replace(culprit=put)  # the get has only shown that the put's result was wrong
+        is_refused = any(_ended_in(operation, "VERSION") for operation in found.named)
         call = key = None
         if found.culprit is not None:
             call, key = found.culprit.input.op, found.culprit.input.key
@@ -469,15 +470,16 @@ class Clerks:
     def _refused_writer(self, get: Operation | None) -> Operation | None:
         """Returns a refused put that must have written the value that `get` read, or None.
 
-        That is the first put of this value, provided that all puts of this value ended in VERSION or NO_KEY.
+        That is the first put of this value, provided that all puts of this value ended in VERSION or NO_KEY, and that
+        it was called before the get returned.
         """
-        if get is None or get.input.op != "get" or not _ended_in(get, "OK"):
+        if get is None or get.return_time is None or get.input.op != "get" or not _ended_in(get, "OK"):
             return None
         value = get.input.key, get.output.value
         puts = [op for op in self.history if op.input.op == "put" and (op.input.key, op.input.value) == value]
         if not puts or not all(_ended_in(put, "VERSION") or _ended_in(put, "NO_KEY") for put in puts):
             return None
-        return puts[0]
+        return puts[0] if puts[0].call_time <= get.return_time else None
 
     def _describe_effects(self, named: list[Operation], story: OperationStory) -> tuple[str, list[str], int | None]:
         """Describes where in the log each of the `named` operations took effect, and who answered it.

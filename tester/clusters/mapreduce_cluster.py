@@ -13,7 +13,6 @@ from typing import Any
 from msgspec.structs import replace
 
 from labrpc.base.host_names import host_title
-from labrpc.base.verdict import Verdict
 from labrpc.errors import CodeFault, InvariantViolation
 from labrpc.wire.journal import Annotated, Controlled, Faulted, Journal, Returned, Sent
 from labrpc.wire.journal_search import Search, first, latest, naming
@@ -151,7 +150,7 @@ class MapReduceCluster(ClassCluster):
             self.wait_until(self.is_done, within=0.3, every=0.1)
             or self.wait_until(self.is_done, within=PATIENCE, every=0.5)
         ):
-            fault = self._output_error() or "expected True because the output is complete"
+            fault = self._progress_of_output()
             with self.examining(
                 latest(Sent, source="coordinator"),
                 latest_result("done"),
@@ -233,13 +232,17 @@ class MapReduceCluster(ClassCluster):
             self._has_warned = True
             self.coordinator.warnings.append(text)
 
-    def _output_error(self) -> Verdict | None:
-        return self._expected.fault_in(self.control("storage", "outputs"))
+    def _progress_of_output(self) -> str:
+        """Describes the output of a job that has not ended."""
+        outputs = self.control("storage", "outputs")
+        if not outputs:  # perhaps no reduce task has run, so a remark on how to write the files would mislead
+            return "there is no output file yet"
+        return str(self._expected.fault_in(outputs) or "expected True because the output is complete")
 
     def _demand_output(self, why: str, host: str) -> None:
         """Checks the output. The running task's latest call has just shown that `host` takes the job for done."""
         call = self.latest_call()
-        if fault := self._output_error():
+        if fault := self._expected.fault_in(self.control("storage", "outputs")):
             half_written = [latest(Sent, source=writer, method="Storage.begin_write") for writer in fault.hosts]
             fault = replace(fault, text=f"{why}, but {fault}", hosts=tuple(dict.fromkeys((*fault.hosts, host))))
             raise naming(fault, self.journal, *half_written, _late_requests, call).error(InvariantViolation)

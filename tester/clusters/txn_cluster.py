@@ -20,6 +20,8 @@ from tester.judge.clerk_rules import CERTAIN_NO_KEY
 from tester.judge.linearizability import JUSTIFIED_CONFLICT, SERIALIZABLE
 from tester.judge.shard_rules import ShardRules
 from tester.porcupine import KvInput, KvOutput, Model, Operation, TxnInput, transaction_model
+from tester.porcupine.decide_transactions import analyse
+from tester.porcupine.dependency_graph import Anomaly
 from tester.porcupine.transaction_effects import ENDINGS
 
 __all__ = ["ClerkDied", "TxnClerk", "TxnCluster"]
@@ -92,9 +94,21 @@ class _TxnClerks(Clerks):
             return
         trace = self.story().trace
         if anomaly := self._refutation(transaction_model(late=None)):
+            anomaly = anomaly._replace(culprit=self._outdated_reader() or anomaly.culprit)
             raise anomaly.verdict(trace, rule=SERIALIZABLE).error(NotLinearizable)
         verdict = found.verdict(trace, rule=JUSTIFIED_CONFLICT)
         self.coordinator.rule_broken(replace(verdict, text=f"a commit was aborted without a reason: {found.why}"))
+
+    def _outdated_reader(self) -> Operation | None:
+        """If the history has a read skew, returns the operation that has read the replaced version.
+
+        The explanation of a read skew begins with the get that saw the new value, but that result is correct.
+        """
+        history = self.checked_history
+        anomaly = analyse(history, late=None)
+        if not isinstance(anomaly, Anomaly) or anomaly.name != "read skew":
+            return None
+        return history[anomaly.operations[anomaly.edges.index("rw")]]
 
 
 class TxnCluster(ShardCluster):

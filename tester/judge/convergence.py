@@ -64,7 +64,7 @@ class Convergence(Check):
         group = self._group.name or None
         who = f"group {group}" if group else "the cluster"
         when = f" in its newest term, {term}," if term > 0 else ""  # the leader of an older term may still act
-        text = f"{who} has no leader{when} after {waited:g} s without any fault"
+        text = f"{who} has no leader that gets replies{when} after {waited:g} s without any fault"
         hosts = [self._group.prefix + name for name in self._names]
         return LEADER_IN_TIME.broken(text, *hosts, group=group)
 
@@ -76,7 +76,7 @@ class Convergence(Check):
         for name in self._names:
             heard = [append.message.order for append in appends if append.message.target == name]
             if name != leader and not heard:
-                why = f"does not follow server {prefix}{leader}, the leader of term {term}"
+                why = f"has sent no reply of term {term} to leader {prefix}{leader}"
             else:
                 why = self._why_behind(name, leader, index)
             if not why:
@@ -97,8 +97,8 @@ class Convergence(Check):
         if not self._applied.lacks(server, index):
             return ""
         if server == leader:
-            return f"has not applied index {index}, though it is the leader and has committed that index"
-        return f"has not applied index {index}, which leader {self._group.prefix}{leader} has committed"
+            return f"has not applied index {index}, though it has announced that index as committed"
+        return f"has not applied index {index}, which leader {self._group.prefix}{leader} has applied or announced"
 
 
 def _latest(appends: list[Append]) -> int:

@@ -167,12 +167,12 @@ class ElectionTimers(Check):
 
         def check(rule: Rule, since: int, least: int, why: str, **facts: Any) -> None:
             if now - since < least and self.judges:
-                text = f"server {name} started an election in term {vote.term} only {(now - since) / 1e6:.1f} ms after"
+                text = f"server {name} asked for votes in term {vote.term} only {(now - since) / 1e6:.1f} ms after"
                 self.fail(rule, f"{text} {why} (§5.2)", name, term=vote.term, **facts)
 
         has_caught_up = before.earliest > server.resumed_at + AT_ONCE_NS
         if before.seen > server.booted_at and has_caught_up and now - before.earliest < AT_ONCE_NS:
-            why = f"its election in term {before.term}; a candidate waits for a new, random timeout"
+            why = f"it had asked in term {before.term}; a candidate waits for a new, random timeout"
             check(NEW_TIMEOUT, before.seen, _TWICE_NS, why, earlier=before.event)
         if server.incarnation > 1:
             why = "it restarted; servers start as followers"
@@ -197,7 +197,7 @@ class ElectionTimers(Check):
                 )
             elif now - reset.at < AT_ONCE_NS and self.judges:
                 self.warn(
-                    f"server {name} started a needless election at {now / 1e9:.3f} s, right after it {why} term "
+                    f"server {name} needlessly asked for votes at {now / 1e9:.3f} s, right after it {why} term "
                     f"{term} (§5.2: that resets the election timer, even if the timer's thread is already waiting for "
                     "the lock)"
                 )
@@ -246,7 +246,7 @@ class ElectionTimers(Check):
         if is_one and led == since and term:
             text += f", ever since it last acted as the leader of term {term}"
         if best in found:
-            text += ", though it has the most up-to-date log"
+            text += ", though its messages have shown the most up-to-date log"
         old = self._outdated.get(first)
         if old is not None and now - old[1] < _OVERDUE_NS:
             text += (

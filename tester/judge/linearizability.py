@@ -82,7 +82,7 @@ class Refutation(NamedTuple):
     Attributes:
         why: the checker's explanation, with times in seconds.
         named: the operations that `why` mentions, in the order of the history and with times in ns.
-        culprit: the first operation that `why` mentions, which fits into no order.
+        culprit: the operation to blame. By default it is the first that `why` mentions, which fits into no order.
         property: see `Model.property`.
     """
 

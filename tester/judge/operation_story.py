@@ -11,11 +11,12 @@ from collections import Counter
 from itertools import pairwise
 from typing import NamedTuple
 
-from labrpc.base.host_names import host_order
+from labrpc.base.host_names import group_of, host_order
 from tester.base.text import seconds
 from tester.judge.clerk_rules import is_about
 from tester.judge.trace.clerk_run import ClerkRequest, ClerkRun
 from tester.judge.trace.payload_decoding import err_of
+from tester.judge.trace.raft_exchanges import Append
 from tester.judge.trace.raft_run import RaftRun
 from tester.judge.trace.run_elements import Message, RunTrace
 from tester.porcupine import KvOutput, Operation
@@ -52,8 +53,8 @@ class OperationStory:
     def answerer(self, operation: Operation, *, since: int | None = None) -> Answerer:
         """Finds the server whose reply gave `operation` its result. Returns an empty `Answerer` if it is unknown.
 
-        If another server was the leader at the time, the description says so. It also names the last snapshot that the
-        answering server had restored.
+        If another server had acted as the newest leader, the description says so. It also names the last snapshot that
+        the answering server had restored.
 
         Args:
             operation: a get or put, with times in ns.
@@ -64,8 +65,18 @@ class OperationStory:
             return Answerer()
         server, at = replies[-1].source, replies[-1].sent
         restored, index = ("", None) if since is None else self._restored(server, since, at)
-        clause = " and ".join(filter(None, (self._run.who_led_instead(server, at), restored)))
-        return Answerer(server, f"server {server}, which {clause}" if clause else f"server {server}", index)
+        description = f"server {server}"
+        if (append := self._newest_append(server, at)) is not None and append.message.source != server:
+            description += f" (after server {append.message.source} had acted as the leader of term {append.term})"
+        if restored:
+            description += f", which {restored}"
+        return Answerer(server, description, index)
+
+    def _newest_append(self, server: str, at: int) -> Append | None:
+        """Returns a leader's request with the newest term that the group of `server` had sent before `at` ns."""
+        appends = (append for append in self._run.appends if group_of(append.message.source) == group_of(server))
+        earlier_appends = (append for append in appends if append.message.sent < at)
+        return max(earlier_appends, key=lambda append: append.term, default=None)
 
     def replies_behind(self, operation: Operation) -> list[Message]:
         """Returns the replies that reached the clerk during `operation`, and that account for its result."""

@@ -44,14 +44,20 @@ class Check(TraceListener):
         return len(self._group.coordinator.journal)
 
     def fail(
-        self, rule: Rule, text: str, *servers: str | int, earlier: int = 0, happens_now: bool = False, **fields: Any
+        self,
+        rule: Rule,
+        text: str,
+        *servers: str | int,
+        earlier: int | tuple[int, ...] = 0,
+        happens_now: bool = False,
+        **fields: Any,
     ) -> None:
         """Reports `rule` as broken at the latest event. The other arguments are those of `Rule.broken`.
 
         If the durability probe has evidence from this event, its request and the reply are added as the fact `probe`.
 
         Args:
-            earlier: the number of an earlier event that the verdict also refers to.
+            earlier: the number of an earlier event that the verdict also refers to, or the numbers of several.
             happens_now: whether `text` describes the latest event itself. Otherwise, the time is that of the detection.
         """
         group = self._group
@@ -60,7 +66,8 @@ class Check(TraceListener):
         if evidence := self.probe.evidence():
             fields["probe"] = evidence
         hosts = dict.fromkeys(f"{group.prefix}{server}" for server in servers)
-        events = dict.fromkeys(filter(None, (earlier, self.event)))
+        earlier_events = (earlier,) if isinstance(earlier, int) else earlier
+        events = dict.fromkeys(filter(None, (*earlier_events, self.event)))
         text += f" at {seconds(self.now)}" if happens_now else f"; detected at {seconds(self.now)}"
         verdict = rule.broken(text, *hosts, events=events, **fields)
         group.coordinator.rule_broken(verdict)

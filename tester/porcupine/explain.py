@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
+from itertools import pairwise
 from typing import Any
 
 from tester.porcupine.linearization_info import LinearizationInfo
@@ -106,10 +107,12 @@ def retold(
 ) -> str:
     """Rewrites what `where` has written into `explanation`, with times in seconds and with other names for clients.
 
-    The times have three decimal places, or as many more as are needed to tell them apart.
+    The times have three decimal places, or as many more as are needed to tell them apart. A gap of one nanosecond does
+    not count, because the tester inserts one between a return and a call at the same instant.
     """
     mentioned = [operation for operation in operations if _times(operation, moment) in explanation]
     times = {in_seconds(at) for each in mentioned for at in (each.call_time, each.return_time) if at is not None}
+    times -= {time for time, later in pairwise(sorted(times)) if round((later - time) * 1e9) == 1}
     places = next((count for count in range(3, 9) if len({round(time, count) for time in times}) == len(times)), 9)
     for operation in mentioned:
         shown = _times(operation, lambda time: f"{in_seconds(time):.{places}f} s")

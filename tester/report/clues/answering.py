@@ -11,7 +11,7 @@ from labrpc.base.host_names import host_title
 from tester.base.text import seconds
 from tester.judge.clerk_rules import CERTAIN_VERSION, JUSTIFIED_MAYBE, TOLD_RESULT
 from tester.judge.trace.clerk_run import ClerkRequest
-from tester.judge.trace.payload_decoding import member_name
+from tester.judge.trace.payload_decoding import err_of, member_name
 from tester.judge.trace.run_elements import Call, Message
 from tester.report.clues.clue import Clue, JudgedRun, explains
 from tester.report.clues.rule_groups import RIGHT_RESULT, UNSPECIFIED, WRONG_RESULT
@@ -69,28 +69,43 @@ def refusal_forgotten(run: JudgedRun) -> Iterator[Clue]:
         if run.host and call.host != run.host:
             continue
         if call.name == "put" and member_name(call.result) == "VERSION" and call.host in run.clerks.exchanges:
-            yield from _uncertain_attempt(call, list(run.clerks.during(call)))
+            yield from _uncertain_attempt(run, call, list(run.clerks.during(call)))
 
 
-def _uncertain_attempt(put: Call, attempts: list[ClerkRequest]) -> Iterator[Clue]:
-    """Describes the first of the `attempts` of `put` whose effect the clerk could not know, except for the last one."""
+def _uncertain_attempt(run: JudgedRun, put: Call, attempts: list[ClerkRequest]) -> Iterator[Clue]:
+    """Describes the likeliest of the `attempts` of `put` to have taken effect unnoticed, except for the last one."""
     # A server that answers WRONG_LEADER may have appended the command before it lost its leadership.
-    uncertain = next((attempt for attempt in attempts[:-1] if attempt.error in ("", "WRONG_LEADER")), None)
-    if uncertain is None or put.end is None:
+    suspects = [attempt for attempt in attempts[:-1] if attempt.error in ("", "OK", "WRONG_LEADER")]
+    if not suspects or put.end is None:
         return
-    how = "not answered"
+    ok_by_request = {request.number: reply for request, reply in run.answers if err_of(reply.body) == "OK"}
+    executed_attempts = [attempt for attempt in suspects if attempt.request.number in ok_by_request]
+    uncertain = max(executed_attempts or suspects, key=lambda attempt: _handling_time(run, attempt.request))
+    how = "got no reply"
     orders = [uncertain.request.order, put.end_order]
-    if 0 < uncertain.answer_order < put.end_order:
-        how = "answered WRONG_LEADER"
+    ok = ok_by_request.get(uncertain.request.number)
+    if ok is not None and ok.order < put.end_order:
+        how = "was answered OK" if ok.arrivals else "was answered with an OK that did not arrive"
+        orders.append(ok.order)
+    elif 0 < uncertain.answer_order < put.end_order:
+        how = f"was answered {uncertain.error}"
         orders.append(uncertain.answer_order)
     yield Clue(
         f"clerk {put.host[1:]}'s {attempts[0].asked} returned VERSION at {seconds(put.end)}, after its attempt at "
-        f"server {uncertain.request.target} was {how} (put() must return MAYBE if an earlier attempt may have taken "
+        f"server {uncertain.request.target} {how} (put() must return MAYBE if an earlier attempt may have taken "
         "effect)",
         tuple(orders),
         (put.host,),
         uncertain.key,
     )
+
+
+def _handling_time(run: JudgedRun, request: Message) -> int:
+    """Returns for how many ns a server left `request` unanswered. One that appends nothing usually refuses at once."""
+    if not request.arrivals:
+        return -1
+    answered_at = next((reply.sent for asked, reply in run.answers if asked is request), run.trace.end)
+    return answered_at - request.arrivals[0]
 
 
 @explains(RIGHT_RESULT, JUSTIFIED_MAYBE)

@@ -39,7 +39,7 @@ def committed_too_early(run: JudgedRun) -> Iterator[Clue]:
     granted = [vote for vote in run.votes_asked_by(server) if vote.term > term and vote.granted]
     if granted:
         yield Clue(
-            f"server {server} treats index {run.index} as committed, but has sent no AppendEntries in term "
+            f"server {server} applied index {run.index}, but has sent no AppendEntries in term "
             f"{granted[-1].term}, in which it was granted a vote; votes do not commit entries",
             (granted[-1].message.order,),
             (server,),
@@ -96,8 +96,8 @@ def majority_without_effect(run: JudgedRun) -> Iterator[Clue]:
                 servers = "servers" if len(followers) > 1 else "server"
                 yield Clue(
                     f"leader {leader} of term {term} has neither applied index {index} nor sent it as leader_commit; "
-                    f"{servers} {listed(followers)} had acknowledged that entry by {seconds(deciding.at)}, so a "
-                    f"majority ({run.majority} of {len(run.servers)} servers) has the entry",
+                    f"{servers} {listed(followers)} had acknowledged that entry by {seconds(deciding.at)}, which "
+                    f"with the leader makes a majority ({run.majority} of {len(run.servers)} servers)",
                     (deciding.order,),
                     (leader,),
                 )

@@ -141,14 +141,14 @@ def _lasting_elections(run: JudgedRun) -> Iterator[_Election]:
 def _elections_without(run: JudgedRun, server: str, peer: str, elections: list[_Election]) -> Clue:
     """Describes the `elections` in which the candidate `server` did not ask `peer`."""
     last = elections[-1].first
-    started = f"server {server} started {len(elections)} elections"
-    when = f"the last in term {last.term} at {seconds(last.message.sent)}"
+    asked = f"server {server} asked for votes in {len(elections)} terms"
+    when = f"most recently in term {last.term} at {seconds(last.message.sent)}"
     orders = [last.message.order]
     most_asked = max(len(election.asked) for election in elections)
     if 2 * most_asked < len(run.servers):  # it leaves out many peers, so naming one would mislead
         others = f"{most_asked} of the {len(run.servers) - 1} other servers"
-        return Clue(f"{started} in which it asked at most {others} for a vote, {when}", tuple(orders), (server, peer))
-    text = f"{started} without asking server {peer} for its vote, {when}"
+        return Clue(f"{asked} without asking more than {others}, {when}", tuple(orders), (server, peer))
+    text = f"{asked} without asking server {peer}, {when}"
     # A candidate with one thread for each peer cannot ask again while that thread waits for an earlier reply.
     waiting = run.unanswered(server, peer, last.message.order)
     if waiting is not None and last.message.sent - waiting > _LATE_NS:
@@ -259,10 +259,10 @@ def ignored_candidates(run: JudgedRun) -> Iterator[Clue]:
         vote, later = ignored[-1]
         if (reply := later.reply) is not None:
             yield Clue(
-                f"server {server} has ignored the newer term of a candidate {len(ignored)} times; server {server} was "
-                f"asked for a vote in term {vote.term}, and still answered with term {later.reply_term} at "
-                f"{seconds(reply.sent)}; a server without a leader must adopt that term even if it refuses the vote "
-                "(Fig. 2, All Servers)",
+                f"{len(ignored)} times, server {server} has answered with an older term than an earlier request had; "
+                f"it was asked for a vote in term {vote.term}, and still answered with term {later.reply_term} at "
+                f"{seconds(reply.sent)}; a server without a leader must adopt a candidate's newer term even if it "
+                "refuses the vote (Fig. 2, All Servers)",
                 (reply.order,),
                 (server, vote.message.source, later.message.source),
             )
@@ -304,7 +304,7 @@ def simultaneous_elections(run: JudgedRun) -> Iterator[Clue]:
     if len(together) >= _OFTEN and 2 * len(together) > len(began):
         term, servers, first = together[-1]
         yield Clue(
-            f"in {len(together)} of {len(began)} terms several servers started an election within "
+            f"in {len(together)} of {len(began)} terms several servers asked for votes within "
             f"{_TOGETHER_NS // 1_000_000} ms of each other, most recently servers {listed(servers)} in term {term} "
             "(§5.2: random election timeouts should make this rare)",
             (first.message.order,),
@@ -367,7 +367,7 @@ def silent_after_a_restart(run: JudgedRun) -> Iterator[Clue]:
         was_contacted = any(incarnation.order < message.order <= candidacy.order for message in appends)
         if before and not was_contacted:
             yield Clue(
-                f"server {incarnation.server} restarted at {seconds(incarnation.start)} and started an election at "
+                f"server {incarnation.server} restarted at {seconds(incarnation.start)} and asked for votes at "
                 f"{seconds(candidacy.sent)}, before leader {before[-1].source} contacted it again; the leader had "
                 f"last sent server {incarnation.server} a request at {seconds(before[-1].sent)}",
                 (before[-1].order, candidacy.order, incarnation.order),
@@ -420,7 +420,7 @@ def _pause_before(candidacy: Message, appends: list[Message]) -> Iterator[Clue]:
         since = f"since {seconds(last.sent)}"
         orders.append(last.order)
     text = (
-        f"server {server} started an election at {seconds(candidacy.sent)}; leader {leader} had sent that follower no "
+        f"server {server} asked for votes at {seconds(candidacy.sent)}; leader {leader} had sent that server no "
         f"heartbeat or entries {since}"
     )
     if others := _recent_targets(earlier, candidacy.sent):

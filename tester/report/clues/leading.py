@@ -144,7 +144,7 @@ def own_term_at_an_old_index(run: JudgedRun) -> Iterator[Clue]:
         if vote is not None and own and min(index for index, _ in own) <= (had := vote.last_index):
             index, message = min(own, key=lambda pair: (pair[0], pair[1].order))
             yield Clue(
-                f"server {leader} started the election for term {term} with a log up to index {had}, but at "
+                f"server {leader} asked for votes in term {term} with last_log_index {had}, but at "
                 f"{seconds(message.sent)} sent an entry of term {term} as index {index} (Fig. 3: a leader never "
                 "overwrites its entries)",
                 (message.order, vote.message.order),

@@ -236,9 +236,9 @@ def lost_own_entries(run: JudgedRun) -> Iterator[Clue]:
     since = [append for append in run.appends_to(server) if append.reply and append.reply.order > last.message.order]
     if not any(_may_replace(append, index) for append in since):
         yield Clue(
-            f"server {server} should still have index {index}; its log reached index {last.last} when it acted as the "
-            f"leader of term {last.term} at {seconds(last.message.sent)}, and since then it has accepted no entry at "
-            f"or before index {index}",
+            f"server {server} should still have index {index}; as the leader of term {last.term}, it sent a request "
+            f"that reached index {last.last} at {seconds(last.message.sent)}, and since then it has acknowledged no "
+            f"entry at or before index {index}",
             (last.message.order,),
             (server,),
         )

@@ -41,7 +41,7 @@ def forgot_what_it_had_applied(run: JudgedRun) -> Iterator[Clue]:
         if vote.last_index < had:
             restart, events = _restart(run, server, order)
             yield Clue(
-                f"server {server} asked for a vote at {seconds(vote.message.sent)} with a log that ends with index "
+                f"server {server} asked for a vote at {seconds(vote.message.sent)} with last_log_index "
                 f"{vote.last_index}, though the server had applied index {had}{restart}",
                 (order, *events),
                 (server, vote.message.target),
@@ -53,8 +53,8 @@ def forgot_what_it_had_applied(run: JudgedRun) -> Iterator[Clue]:
         if vote.last_index < had:
             restart, events = _restart(run, voter, order)
             yield Clue(
-                f"server {voter} voted at {seconds(vote.reply.sent)} for server {vote.message.source}, whose log ends "
-                f"with index {vote.last_index}, though the voter had applied index {had}{restart}",
+                f"server {voter} voted at {seconds(vote.reply.sent)} for server {vote.message.source}, which had sent "
+                f"last_log_index {vote.last_index}, though the voter had applied index {had}{restart}",
                 (order, *events),
                 (voter, server),
             )

@@ -76,7 +76,7 @@ def same_command_twice(run: JudgedRun) -> Iterator[Clue]:
         first, second, *_ = twice[0]
         one, other = run.carrier_of(first), run.carrier_of(second)
         yield Clue(
-            f"the log entries at index {first} and index {second} have equal commands, so one operation may be "
+            f"the entries sent for index {first} and index {second} have equal commands, so one operation may be "
             f"applied twice: {words(run.commands[first])}",
             (other.order, one.order),
             tuple(run.servers),  # they all apply it twice

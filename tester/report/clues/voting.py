@@ -30,25 +30,25 @@ def led_without_an_election(run: JudgedRun) -> Iterator[Clue]:
             continue
         asked = [vote.message.order for vote in run.votes_asked_by(server) if vote.term == term]
         if not asked:
-            yield _never_ran(run, appends[0])
+            yield _never_asked(run, appends[0])
         else:
             yield from _led_again_after_a_restart(run, appends, max(asked))
 
 
-def _never_ran(run: RaftRun, append: Append) -> Clue:
+def _never_asked(run: RaftRun, append: Append) -> Clue:
     """Describes the first `append` of a server that has not asked for any vote in that append's term."""
     message, term = append.message, append.term
     server, sent = message.source, f"sent {_rpc_name(append)} at {seconds(message.sent)}"
     hosts, life = (server, message.target), run.incarnation_at(server, message.order)
+    unasked = f"server {server} sent no request for votes in term {term}"
     for came in run.arrivals_at(server):
         is_in_this_life = life is not None and life.order < came.order < message.order
         if is_in_this_life and came.message.sender_term == term:
-            learned = f"it learned of that term at {seconds(came.at)}"
-            text = f"server {server} never ran for term {term}; {learned}, and still {sent}"
+            text = f"{unasked}; a message of that term reached it at {seconds(came.at)}, and it {sent}"
             return Clue(text, (message.order, came.order), hosts)
     if life is not None and life.number > 1:  # it has read the term from its disk
         return _led_after(life, append)
-    return Clue(f"server {server} never ran for term {term}, but {sent} as that term's leader", (message.order,), hosts)
+    return Clue(f"{unasked}, but {sent} as that term's leader", (message.order,), hosts)
 
 
 def _led_again_after_a_restart(run: RaftRun, appends: list[Append], last_asked: int) -> Iterator[Clue]:
@@ -66,8 +66,8 @@ def _led_after(restart: Incarnation, append: Append) -> Clue:
     message = append.message
     return Clue(
         f"server {restart.server} restarted at {seconds(restart.start)}, and sent {_rpc_name(append)} at "
-        f"{seconds(message.sent)} as the leader of term {append.term}, without a new election (§5.2: a server starts "
-        "as a follower)",
+        f"{seconds(message.sent)} as the leader of term {append.term}, without asking for votes again (§5.2: a server "
+        "starts as a follower)",
         (message.order, restart.order),
         (restart.server, message.target),
     )
@@ -201,7 +201,7 @@ def election_after_a_refusal(run: JudgedRun) -> Iterator[Clue]:
     reply = max(refusals, key=lambda reply: reply.arrival_orders[0], default=None)
     if reply is not None and candidacy.sent - reply.arrivals[0] < _RACE_NS:
         yield Clue(
-            f"server {server} started an election {(candidacy.sent - reply.arrivals[0]) / 1e6:.1f} ms after receiving "
+            f"server {server} asked for votes {(candidacy.sent - reply.arrivals[0]) / 1e6:.1f} ms after receiving "
             f"vote_granted=False from server {reply.source} (§5.2: a candidate waits for its election timeout before "
             "it tries again)",
             (reply.arrival_orders[0], candidacy.order),

@@ -121,7 +121,7 @@ def whose_result(run: JudgedRun) -> Iterator[Clue]:
     taken = [note for note in run.notes(server, "snapshot") if any(abs(note.at - end) < _RACE_NS for end in ends)]
     if taken and not run.facts.get("has_value"):
         yield Clue(
-            f"submit() returned on server {server} just as that server installed the leader's snapshot (index "
+            f"submit() returned on server {server} just as that server gave its service a snapshot (index "
             f"{taken[-1].value}, at {seconds(taken[-1].at)}); a snapshot does not show whether the submitted request "
             "was executed",
             (taken[-1].order,),

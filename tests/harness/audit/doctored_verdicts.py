@@ -23,7 +23,7 @@ Told = tuple[str, tuple[int, ...], tuple[int, int]]
 def early_election(story: Story) -> Told:
     story.rpc("0", "1", APPEND, append(1, 0), term=1, success=True)
     story.send("1", "2", VOTE, **vote(2))
-    return "started an election in term 2 only 3.0 ms after it heard server 0, the leader of term 1", (6, 10), (8, 11)
+    return "asked for votes in term 2 only 3.0 ms after it heard server 0, the leader of term 1", (6, 10), (8, 11)
 
 
 def old_snapshot(story: Story) -> Told:

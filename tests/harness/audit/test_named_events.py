@@ -71,7 +71,7 @@ def changed(tmp_path, file: str, before: str, after: str):
             "none of its puts",
             (LOCK, TAKE, TAKE.replace("is Err.OK", "is not Err.VERSION")),
         ),
-        ("test_election_storm", "has no leader after", (RAFT, "(0.3, 0.6)", "(998, 999)")),
+        ("test_election_storm", "has no leader", (RAFT, "(0.3, 0.6)", "(998, 999)")),
         (
             "test_election_storm",
             "without any fault: ",

@@ -23,7 +23,7 @@ from tests.harness.audit.shown_by_messages import VOTE
 
 @phrase(
     Check.ELECTION_AFTER_A_RESET,
-    r"started an election in term (\d+) only ([\d.]+) ms after it (heard|voted for) server (\d+)"
+    r"asked for votes in term (\d+) only ([\d.]+) ms after it (heard|voted for) server (\d+)"
     r"(?:, the leader of| in) term (\d+)",
 )
 def _election_after_a_reset(sentence, term, ms, how, other, others_term):

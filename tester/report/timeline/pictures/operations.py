@@ -10,6 +10,7 @@ The bars show only the order of the events, since an operation may take a millis
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
+from dataclasses import replace
 from itertools import chain, pairwise
 from typing import NamedTuple
 
@@ -112,10 +113,12 @@ def _earlier(scene: Scene, named: Sequence[Call]) -> list[Call]:
 
 def _bar(scene: Scene, call: Call, *, is_blamed: bool) -> _Bar:
     text = call_text(call.name, call.args, 40)
-    took = (call.end or scene.trace.end) - call.start
+    if crash := _crash_during(scene, call):
+        text += f" is interrupted by a crash at {seconds(crash.at)}"
+        return _Bar(call.host, call.order, crash.order, "├──", text, is_blamed)
     if call.end is None:
-        text += f" has not returned after {took / 1e9:.1f} s" if took > _LONG_NS else " is still running"
-        return _Bar(call.host, call.order, scene.trace.events + 1, "├─►", text, is_blamed)
+        return _Bar(call.host, call.order, scene.trace.events + 1, "├─►", f"{text} {_progress(scene, call)}", is_blamed)
+    took = call.end - call.start
     result = "returns" if call.result is None else f"→ {words(call.result, 40)}"
     text += f" {result} at {seconds(call.end)}"
     if took > _LONG_NS:
@@ -123,10 +126,29 @@ def _bar(scene: Scene, call: Call, *, is_blamed: bool) -> _Bar:
     return _Bar(call.host, call.order, call.end_order, "├─┤", text, is_blamed)
 
 
+def _crash_during(scene: Scene, call: Call) -> Note | None:
+    """Returns the crash of its host that has kept `call` from returning, or None."""
+    if call.end is not None:
+        return None
+    return next((crash for crash in scene.notes(call.host, "crash") if crash.order > call.order), None)
+
+
+def _progress(scene: Scene, call: Call) -> str:
+    """Says how far `call` had got when the run ended. The judge ends a run as soon as a wrong answer is sent."""
+    for request, reply in scene.answers:
+        is_of_the_call = is_clerk(call.host) and request.source == call.host and request.order > call.order
+        if is_of_the_call and reply.order == scene.verdict.blamed_event:
+            return f"is sent the answer {_answer(reply)} at {seconds(reply.sent)}"
+    took = scene.trace.end - call.start
+    return f"has not returned after {took / 1e9:.1f} s" if took > _LONG_NS else "is still running"
+
+
 def _attempts(scene: Scene, call: Call) -> list[_Bar]:
     """Returns a row for each kind of request that `call` sent. Requests that had the same fate share a row."""
     if not is_clerk(call.host):
         return []
+    if crash := _crash_during(scene, call):
+        call = replace(call, end=crash.at, end_order=crash.order)
     end = call.end_order or scene.trace.events + 1
     requests = [sent for sent in scene.sent_by(call.host) if call.order < sent.order < end and not sent.reply_to]
     bars = [

@@ -115,7 +115,8 @@ def test_a_broken_rule_is_found_and_told_with_the_way_to_the_virtual_clock(run_p
     text = result.stdout.str()
     # The machine decides whether a server leads term 1 by the time that the first impostor is asked.
     assert re.search(
-        r"server \d says that it is the leader of term 1, (but that term's leader is server \d|with at most \d of 3 "
+        r"server \d says that it is the leader of term 1, "
+        r"(but server \d has acted as that term's leader|with at most \d of 3 "
         r"votes) \(",
         flattened(text),
     )

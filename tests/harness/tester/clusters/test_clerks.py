@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
+
 import pytest
 
 from labrpc.base.code_rules import CALLS_RETURN
@@ -12,7 +14,7 @@ from tester.clusters.run import Run
 from tester.clusters.service_cluster import KVCluster, ReplicatedKVCluster
 from tester.clusters.txn_cluster import TxnCluster
 from tester.judge.control_results import RESULT_TYPES
-from tester.judge.linearizability import LINEARIZABLE
+from tester.judge.linearizability import LINEARIZABLE, SERIALIZABLE
 from tester.porcupine import KvOutput, Operation
 from tests.harness.verdicts import assert_breaks, breaks
 
@@ -81,6 +83,33 @@ def test_two_conflicting_puts_of_one_clerk_are_told_apart():
         put = clerk.latest
         cluster.clerks.history[-1] = Operation(clerk.name, put.input, put.call_time, KvOutput("OK"), put.return_time)
         with breaks(LINEARIZABLE, call="put", key="k"):
+            cluster.assert_linearizable()
+
+
+def test_a_wrong_refusal_is_blamed_and_not_the_get_that_shows_it():
+    with KVCluster(Run(1)) as cluster:
+        writer, reader = cluster.clerk(), cluster.clerk()
+        cluster.network.cut(0, writer.name)
+        put = cluster.spawn(writer.put, "k", "a", 0)
+        cluster.sleep(0.1)
+        reader.get("k")
+        cluster.network.heal()
+        put.join()
+        cluster.clerks.history[0] = replace(writer.latest, output=KvOutput("VERSION"))
+        cluster.clerks._retried.clear()
+        with breaks(LINEARIZABLE, writer.name, reader.name, is_refused=True, blamed_event=len(cluster.journal)):
+            cluster.assert_linearizable()
+
+
+def test_a_read_skew_is_blamed_on_the_get_that_misses_the_commit():
+    with TxnCluster(Run(1)) as cluster:
+        writer, reader = cluster.clerk(), cluster.clerk()
+        writer.commit({"a": 0, "b": 0}, {"a": "new", "b": "new"})
+        cluster.clerks.history[-1] = replace(writer.latest, output=None, return_time=None)
+        reader.get("a")
+        reader.get("b")
+        cluster.clerks.history[-1] = replace(reader.latest, output=KvOutput("NO_KEY"))
+        with breaks(SERIALIZABLE, reader.name, blamed_event=len(cluster.journal)):
             cluster.assert_linearizable()
 
 

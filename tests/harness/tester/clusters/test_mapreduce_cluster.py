@@ -131,6 +131,11 @@ def test_a_worker_must_make_the_call_that_the_test_waits_for(inputs):
             cluster.wait_for_call(worker, "reduce")
 
 
+def test_a_job_that_never_reduces_is_not_told_to_write_empty_files():
+    with MapReduceCluster(Run(1), {}) as cluster, breaks(JOB_ENDS, "coordinator"):
+        cluster.wait_for_job()
+
+
 def test_a_job_must_stay_done(monkeypatch):
     with MapReduceCluster(Run(1), {}) as cluster:
         monkeypatch.setattr(cluster, "is_done", iter([True, False]).__next__)

@@ -66,7 +66,7 @@ def test_a_clerks_limit_starts_anew_when_the_test_removes_an_obstacle(obstacle):
         cluster.network.cut(waiter.name, 0)  # so that it never gets an answer
         end(cluster, lock)
         ended = cluster.now
-        with pytest.raises(CodeFault, match=r"did not answer acquire\(\) within 30 s"):
+        with pytest.raises(CodeFault, match=r"did not return from acquire\(\) within 30 s"):
             waiting.join()
         assert cluster.now == pytest.approx(ended + 30, abs=0.01)
 

@@ -107,7 +107,9 @@ def has_saved_nothing_yet(wire: Wire) -> None:
 def test_a_vote_that_is_taken_back_is_named():
     wire = Wire()
     wire.answer_vote(wire.asked(0, 1, 6), 1, 0, 6)
-    with breaks(VOTE_STAYS, 1, 0, term=6):
+    first_vote = len(wire.journal)
+    refusal = first_vote + 3  # after the repeated request and its arrival
+    with breaks(VOTE_STAYS, 1, 0, term=6, events=(first_vote, refusal), blamed_event=refusal):
         wire.answer_vote(wire.asked(0, 1, 6), 1, 0, 6, granted=False)
 
 

@@ -26,12 +26,16 @@ def test_a_stale_read_is_named_first_and_each_operation_gets_a_line():
     golden("\n".join([statement, *evidence]))
 
 
-@pytest.mark.parametrize(("called_ns", "places"), [(3_600_000_000, 3), (3_540_990_000, 5), (3_540_955_411, 9)])
+@pytest.mark.parametrize(("called_ns", "places"), [(3_600_000_000, 3), (3_540_990_000, 5), (3_540_955_412, 9)])
 def test_times_have_as_many_digits_as_tell_them_apart(called_ns, places):
     fractions = re.findall(r"3\.(\d+) s", stale_read(called_ns))
 
     assert len(set(fractions)) == 4
     assert {len(fraction) for fraction in fractions} == {places}
+
+
+def test_a_call_at_the_instant_of_a_return_needs_no_more_digits():
+    assert re.findall(r"3\.(\d+) s", stale_read(3_540_955_411)) == ["541", "845", "063", "541"]
 
 
 @pytest.mark.parametrize("clause", ["(§5.4.1; Fig. 2)", "clerk 0's value 'a; b'", "the key '('", '"a; b"'])

@@ -14,12 +14,24 @@ from labrpc.base.verdict import Verdict
 from labrpc.simulation.rpcs import replies_during
 from labrpc.wire.codec import Record, encode
 from labrpc.wire.journal import Applied, Booted, Controlled, Delivered, Returned, Stopped
+from tester.judge.clerk_rules import CERTAIN_VERSION
 from tester.judge.commitment import ON_A_MAJORITY
 from tester.judge.elections import ONE_VOTE
 from tester.judge.following import KEEPS_ITS_LOG
 from tester.judge.graded_rules import STEADY_TERM
 from tester.judge.trace.journal_reader import read
-from tester.report.clues import committing, dying, electing, leading, locking, refusing, restarting, voting, waiting
+from tester.report.clues import (
+    answering,
+    committing,
+    dying,
+    electing,
+    leading,
+    locking,
+    refusing,
+    restarting,
+    voting,
+    waiting,
+)
 from tester.report.clues.clue import Finder, JudgedRun
 from tests.harness.conftest import ROOT
 from tests.harness.journals import MS, journal_of, sent
@@ -78,6 +90,21 @@ def vote(term: int, last_index: int = 0) -> dict[str, Any]:
 def append(term: int, previous: int, *terms: int) -> dict[str, Any]:
     entries = [Record("Entry", {"term": entry_term, "command": "x"}) for entry_term in terms]
     return {"term": term, "prev_log_index": previous, "prev_log_term": 0, "entries": entries, "leader_commit": 0}
+
+
+@pytest.mark.parametrize("lost_answer", ["OK", None])
+def test_the_forgotten_attempt_is_the_one_that_may_have_been_executed(lost_answer):
+    story, put = Story(), {"key": "lock", "value": "v", "version": 0}
+    call = story.begin("c0", "put")
+    story.rpc("c0", "0", "KV.put", put, err="WRONG_LEADER")
+    request = story.send("c0", "1", "KV.put", **put)
+    if lost_answer:
+        story.events.append(sent(story.now_ms, 99, "1", "c0", "KV.put", request, err=lost_answer))
+    story.rpc("c0", "2", "KV.put", put, err="VERSION")
+    story.add(Returned, "c0", call, encode("VERSION"))
+    [clue] = story.clues(answering.refusal_forgotten, CERTAIN_VERSION.broken("", "c0", is_refused=True))
+    assert "attempt at server 1" in clue
+    golden(clue)
 
 
 def test_a_leader_of_the_candidates_own_term_is_not_taken_for_the_previous_one():

@@ -23,13 +23,13 @@ from tests.harness.solutions import plant, plant_mutant
 
 TOLD = {  # mistake -> (a test that catches it, the seed, what a clue says)
     "leader-silent-at-first": ("test_initial_election", 1, "had received the votes of a majority for term 1"),
-    "one-heartbeat-clock-for-all": ("test_initial_election", 1, "leader 2 had sent that follower no heartbeat"),
-    "one-waiting-thread-woken": ("test_many_elections", 1, "asked at most 1 of the 6 other servers"),
+    "one-heartbeat-clock-for-all": ("test_initial_election", 1, "leader 2 had sent that server no heartbeat"),
+    "one-waiting-thread-woken": ("test_many_elections", 1, "without asking more than 1 of the 6 other servers"),
     "vote-outlives-its-term": ("test_re_election", 1, "no message shows that the voter had already voted"),
     "same-timeout-for-all": ("test_many_elections", 1, "within 3 ms of each other"),
-    "wait-without-a-second-look": ("test_re_election", 1, "never ran for term 2; it learned of that term"),
+    "wait-without-a-second-look": ("test_re_election", 1, "sent no request for votes in term 2; a message of that"),
     "loop-variable-shared-by-threads": ("test_initial_election", 1, "but none to server 1"),
-    "leader-is-no-copy": ("test_follower_failure", 1, "(2 of 3 servers) has the entry"),
+    "leader-is-no-copy": ("test_follower_failure", 1, "makes a majority (2 of 3 servers)"),
     "entry-larger-than-a-batch-never-sent": ("test_any_command", 1, "has never sent that entry"),
     "acknowledgements-added-up": ("test_rpc_bytes", 1, "had sent that server nothing after index 8"),
     "entries-of-older-terms-started-again": (
@@ -48,7 +48,7 @@ TOLD = {  # mistake -> (a test that catches it, the seed, what a clue says)
     ),
     "saved-is-committed": ("test_figure8", 1, "before any AppendEntries had said"),
     "reply-before-durable": ("test_persist_basic", 1, "before that save had reached the disk"),
-    "newer-term-ignored-with-a-refused-vote": ("test_only_one_can_lead", 1, "ignored the newer term"),
+    "newer-term-ignored-with-a-refused-vote": ("test_only_one_can_lead", 1, "answered with an older term"),
     "append-not-saved": ("test_persist_basic", 1, "did not start to save its state between"),
     "leads-again-after-a-restart": ("test_figure8", 2, "a server starts as a follower"),
     "applied-entries-not-given-again": (

@@ -12,11 +12,13 @@ from labrpc.wire.journal import Applied, Booted, Delivered, Sent
 from tester.judge.operation_story import OperationStory
 from tester.judge.trace.journal_reader import read
 from tester.porcupine import KvInput, KvOutput, Operation
+from tests.harness.tester.report.clues.test_claims import append
 
 MS = 1_000_000
 GET = Operation("c0", KvInput("get", "k"), 10 * MS, KvOutput("OK", "v", 2), 90 * MS)
 PUT = Operation("c0", KvInput("put", "k", "v", 1), 10 * MS, KvOutput("MAYBE"), 90 * MS)
 ANSWER = GetReply("v", 2, Err.OK)
+HEARTBEAT = encode(Record("Args", append(3, 0)))
 
 
 class Run:
@@ -67,9 +69,17 @@ def test_in_doubt_no_server_is_named(asked):
 def test_a_server_that_did_not_lead_is_named_with_the_leader():
     run = Run()
     run.events.append(Booted(0, "1", 1, 0, 0))
-    run.events.append(Sent(5 * MS, 999, 0, "1", 1, "2", "Raft.append_entries", encode(Record("Args", {"term": 3}))))
+    run.events.append(Sent(5 * MS, 999, 0, "1", 1, "2", "Raft.append_entries", HEARTBEAT))
     run.ask(30, "2", GetArgs("k"), ANSWER, 40)
-    assert run.story.who_answered(GET) == "server 2, which was not the leader (server 1 was)"
+    assert run.story.who_answered(GET) == "server 2 (after server 1 had acted as the leader of term 3)"
+
+
+@pytest.mark.parametrize(("at", "leader"), [(5, "2"), (50, "1"), (5, "2.1")], ids=["itself", "later", "another group"])
+def test_only_an_earlier_leader_among_the_servers_peers_is_named(at, leader):
+    run = Run()
+    run.events.append(Sent(at * MS, 999, 0, leader, 1, "0", "Raft.append_entries", HEARTBEAT))
+    run.ask(30, "2", GetArgs("k"), ANSWER, 40)
+    assert run.story.who_answered(GET) == "server 2"
 
 
 def test_a_restart_from_a_snapshot_is_told_with_the_next_index():

@@ -128,3 +128,24 @@ def test_the_restart_is_that_of_the_server_which_gave_the_wrong_result(afterward
     trace = read(story.events)
     assert re.findall(r"server (\d) +\^", drawn(story, verdict)) == ["2"]
     assert (answerers(trace, verdict), last_interruption(trace, verdict)) == ({"2"}, [blamed])
+
+
+@pytest.mark.parametrize("crashes", [False, True])
+def test_the_call_of_a_crashed_clerk_does_not_hang(crashes):
+    story = Story()
+    story.begin("c0", "commit")
+    story.send("c0", "0", "KV.prepare", key="lock")
+    if crashes:
+        story.add(Stopped, "c0", 1, "crash")
+    story.now_ms += 3000
+    save(story, "0", 1, 11)
+    text = drawn(story, LINEARIZABLE.broken("", "c0"))
+    assert ("crash" in text, "has not returned" in text, "sends nothing" in text) == (crashes, not crashes, not crashes)
+
+
+@pytest.mark.parametrize(("blamed_event", "words"), [(7, "is still running"), (9, "is sent the answer NO_KEY")])
+def test_a_call_whose_answer_is_the_verdict_is_shown_with_that_answer(blamed_event, words):
+    story = Story()
+    story.begin("c0", "get")
+    story.rpc("c0", "0", "KV.get", {"key": "lock"}, value="", version=0, err="NO_KEY")
+    assert words in drawn(story, LINEARIZABLE.broken("", "0", "c0", events=[blamed_event]))
