@@ -7,11 +7,12 @@ clerk.put("x", "1", 0) --call from the test--> Clerk on its host --KV.put--> ser
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Iterator
 from typing import TYPE_CHECKING, Any
 
 from labrpc import shard_of
-from labrpc.base.host_names import host_title
+from labrpc.base.host_names import group_of, host_title
 from labrpc.base.verdict import Rule, Verdict, callers_place
 from labrpc.errors import CodeFault, UsageError
 from labrpc.wire.journal import Booted
@@ -244,15 +245,35 @@ class Clerks:
         self._servers = cluster.names
         self._count = 0
         self._possible_since = 0
+        self._hosts_in_a_call: list[str] = []
         cluster.journal.listeners.append(self.rules.observe)
         cluster.network.listeners.append(self._network_changed)
         cluster.journal.subscribe(self._booted, [Booted])
 
     def call(self, host: str, control: str, *args: Any) -> Any:
         """Calls a method of a client's program. Its time limit starts anew at each `obstacle_ends`."""
-        return self.coordinator.control(
-            host, control, *args, limit_ns=self.patience_ns, possible_since=lambda: self._possible_since
-        )
+        self._hosts_in_a_call.append(host)
+        try:
+            return self.coordinator.control(
+                host, control, *args, limit_ns=self.patience_ns, possible_since=lambda: self._start_of_limit(host)
+            )
+        finally:
+            self._hosts_in_a_call.remove(host)
+
+    def _start_of_limit(self, host: str) -> int:
+        # A test may keep `host` disconnected until another client's call returns. If that call hangs, it is to blame.
+        own_groups = self._groups_in_reach(host)
+        if any(own_groups < self._groups_in_reach(other) for other in self._hosts_in_a_call):
+            return self.coordinator.now
+        return self._possible_since
+
+    def _groups_in_reach(self, host: str) -> set[str]:
+        """Returns the groups in which `host` can exchange messages with a majority of the servers."""
+        is_open = self.coordinator.network.is_open
+        reached_servers = [server for server in self._servers if is_open(host, server) and is_open(server, host)]
+        reached_by_group = Counter(map(group_of, reached_servers))
+        size_by_group = Counter(map(group_of, self._servers))
+        return {group for group, size in size_by_group.items() if 2 * reached_by_group[group] > size}
 
     def obstacle_ends(self) -> None:
         """Records that the test has ended a fault, restarted a server or released a lock. A client may have waited."""
@@ -434,11 +455,12 @@ class Clerks:
             return
         story = self.story()
         more, servers, index = self._describe_effects(found.named, story)
-        is_refused = any(_ended_in(operation, "VERSION") for operation in found.named)
         if (put := self._refused_writer(found.culprit)) is not None:
             more += f"; {host_title(host_of(put))}'s {_describe_result(put)}, though the get returned its value"
             if put not in found.named:
                 found = found._replace(named=[*found.named, put])
+            found = found._replace(culprit=put)  # the get has only shown that the put's result was wrong
+        is_refused = any(_ended_in(operation, "VERSION") for operation in found.named)
         call = key = None
         if found.culprit is not None:
             call, key = found.culprit.input.op, found.culprit.input.key
@@ -448,15 +470,16 @@ class Clerks:
     def _refused_writer(self, get: Operation | None) -> Operation | None:
         """Returns a refused put that must have written the value that `get` read, or None.
 
-        That is the first put of this value, provided that all puts of this value ended in VERSION or NO_KEY.
+        That is the first put of this value, provided that all puts of this value ended in VERSION or NO_KEY, and that
+        it was called before the get returned.
         """
-        if get is None or get.input.op != "get" or not _ended_in(get, "OK"):
+        if get is None or get.return_time is None or get.input.op != "get" or not _ended_in(get, "OK"):
             return None
         value = get.input.key, get.output.value
         puts = [op for op in self.history if op.input.op == "put" and (op.input.key, op.input.value) == value]
         if not puts or not all(_ended_in(put, "VERSION") or _ended_in(put, "NO_KEY") for put in puts):
             return None
-        return puts[0]
+        return puts[0] if puts[0].call_time <= get.return_time else None
 
     def _describe_effects(self, named: list[Operation], story: OperationStory) -> tuple[str, list[str], int | None]:
         """Describes where in the log each of the `named` operations took effect, and who answered it.
