@@ -14,14 +14,10 @@ from functools import cached_property
 from itertools import accumulate, pairwise
 from typing import Any, NamedTuple
 
-from labrpc.base.host_names import group_of
 from tester.judge.trace.raft_exchanges import Append, Vote, exchange_of
 from tester.judge.trace.run_elements import Call, Message, Note, RoleSpan, RunTrace
 
 __all__ = ["Incarnation", "MessageArrival", "RaftRun"]
-
-_STILL_LEADS_NS = 200_000_000
-"""A leader is assumed to lead for this long after its last message, since an idle one sends only heartbeats."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -129,33 +125,6 @@ class RaftRun:
     def _term_ends(self) -> dict[tuple[str, int | None], int]:
         changes = [pair for server in self.servers for pair in pairwise(self.roles_of(server))]
         return {(old.lane, old.term): old.end for old, new in changes[::-1] if new.term != old.term or new.role == "-"}
-
-    def who_led_instead(self, server: str, at: int) -> str:
-        """Returns a clause such as "did not lead then (server 2 did)", if another server led at `at` ns.
-
-        Returns "" if `server` itself led, or if the leader is unknown.
-        """
-        begun = [span for span in self.trace.roles if span.start <= at and group_of(span.lane) == group_of(server)]
-        leaders = [span for span in begun if span.role == "L"]
-        newest = max(leaders, key=lambda span: span.term or 0, default=None)
-        if newest is None or newest.lane == server:
-            return ""
-        if not self._leads_surely(newest, at, begun, server):
-            return ""
-        has_led = any(span.lane == server for span in leaders)
-        return f"was {'no longer' if has_led else 'not'} the leader (server {newest.lane} was)"
-
-    def _leads_surely(self, leader: RoleSpan, at: int, begun: list[RoleSpan], server: str) -> bool:
-        """Whether the newest `leader` still led at `at` ns, and `server` did not. `begun` has the roles until then."""
-        if leader.end < at and leader is not self.roles_of(leader.lane)[-1]:
-            return False
-        # A candidate of a newer term may have won, and not have sent anything yet.
-        term = leader.term or 0
-        rivals = {span.lane for span in begun if span.role == "C" and (span.term or 0) > term}
-        if server in rivals:
-            return False
-        longest_silence = 0 if rivals else _STILL_LEADS_NS
-        return at - leader.last_append <= longest_silence
 
     def saves_before(self, incarnation: Incarnation) -> tuple[list[Note], set[int]]:
         """Returns the saves that the server began in its previous incarnation, and the numbers of the durable ones."""

@@ -10,7 +10,7 @@ from labrpc.base.host_names import group_of
 from tester.base.text import listed
 from tester.judge.trace.message_text import kind_of
 from tester.judge.trace.run_elements import Band, Message, Note, RunTrace
-from tester.report.causes.named_events import last_interruption
+from tester.report.causes.named_events import is_above_raft, last_interruption
 from tester.report.story import wording
 from tester.report.story.draft import Draft
 from tester.report.story.events import ARROWS, Kind, StoryEvent, in_order
@@ -214,7 +214,9 @@ def _filling(draft: Draft, one: StoryEvent, other: StoryEvent) -> str:
     drawn_messages = (draft.element(event.order) for event in draft.events if event.kind in ARROWS)
     told = {message.order for message in drawn_messages if message is not None}
     kinds = (kind_of(request, None) for request in _requests_between(draft.trace, one, other, told))
-    counts = Counter(_FILLINGS.get(kind, "other request") for kind in kinds)
+    # In the story of a service, the kinds of Raft's requests would only distract.
+    nouns = dict.fromkeys(_FILLINGS, "Raft request") if is_above_raft(draft.trace, draft.verdict) else _FILLINGS
+    counts = Counter(nouns.get(kind, "other request") for kind in kinds)
     if not counts:
         return "without other requests"
     phrases = [f"{count:,} {noun}{'' if count == 1 else 's'}" for noun, count in counts.most_common()]

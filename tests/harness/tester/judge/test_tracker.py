@@ -140,7 +140,7 @@ def test_each_group_has_its_own_leaders():
         wire = RaftWire(3, group)
         wire.heartbeat(0, 1, term)
         events += wire.journal
-    assert RaftRun(read(events)).who_led_instead("1.1", wire.now) == "was not the leader (server 1.0 was)"
+    assert [(span.lane, span.term) for span in read(events).roles if span.role == "L"] == [("1.0", 3), ("2.0", 5)]
 
 
 def test_reading_step_by_step_gives_the_same(wire):

@@ -121,7 +121,7 @@ def test_the_call_of_a_crashed_clerk_does_not_hang(crashes):
     if crashes:
         story.add(Stopped, "c0", 1, "crash")
     story.now_ms += 3000
-    save(story, "0", 1, 11)
+    restart(story, "1")
     text = drawn(story, LINEARIZABLE.broken("", "c0"))
     assert ("crash" in text, "has not returned" in text, "sends nothing" in text) == (crashes, not crashes, not crashes)
 
