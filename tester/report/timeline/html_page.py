@@ -98,7 +98,7 @@ def page_html(
     data = data_of(trace, verdict_at=verdict_at, named=named, operations_verdict=operations_verdict)
     data |= {"cause": cause_of(cause, verdict, recording), "code": code_of(recording, data["hosts"])}
     data["is_about_saves"] = verdict is not None and verdict.breaks(*OF_SAVES)
-    data["disputed"] = verdict and {"host": "".join(verdict.hosts[:1]), "index": verdict.index}
+    data["disputed"] = verdict and {"index": verdict.index}
     body, css, js = timeline_parts(
         title,
         _verdict_html(verdict) if verdict else "",

@@ -23,6 +23,7 @@ from tester.porcupine.linearization_info import LinearizationInfo
 from tester.porcupine.model import Model, NondeterministicModel
 from tester.report.causes.lock_holds import holds_of
 from tester.report.timeline.page_linearization import order_of
+from tester.report.timeline.page_states import log_changes, role_bars
 
 __all__ = ["Interned", "data_of"]
 
@@ -53,10 +54,12 @@ def data_of(
         "hosts": columns.hosts,
         "titles": [host_title(host) for host in columns.hosts],
         "servers": columns.servers,
-        "has_raft": trace.has_raft,
+        "has_raft": trace.has_raft or bool(trace.states),
+        "is_observed": bool(trace.states),
         "shards": SHARDS,
         "holdings": [dataclasses.asdict(holding) for holding in trace.holdings],
         "events": trace.events,
+        "begin": trace.begin,
         "end": trace.end,
         "verdict_at": verdict_at,
         "message_kinds": KINDS,
@@ -121,6 +124,7 @@ class _Columns:
             "took": [_took(message) for message in rows],  # until it arrived or was lost; null: neither happened
             "end_order": [_end_order(message) - message.order for message in rows],
             "lost": [self._loss(message) for message in rows],
+            "unread": [place for place, message in enumerate(rows) if message.is_unread],
             "again": _further_arrivals(rows),
             "from": [self._host(message.source) for message in rows],
             "to": [self._host(message.target) for message in rows],
@@ -195,14 +199,15 @@ class _Columns:
         }
 
     def roles(self) -> dict[str, Any]:
-        rows = self._trace.roles
+        bars_by_server = role_bars(self._trace)
+        rows = [bar for bars in bars_by_server.values() for bar in bars]
         return {
-            "start": _differences(span.start for span in rows),
-            "order": _differences(span.order for span in rows),
-            "took": [span.end - span.start for span in rows],
-            "host": [self._host(span.lane) for span in rows],
-            "role": [span.role for span in rows],
-            "term": [span.shown_term for span in rows],
+            "start": _differences(bar.start for bar in rows),
+            "order": _differences(bar.order for bar in rows),
+            "host": [self._host(server) for server, bars in bars_by_server.items() for _ in bars],
+            "role": [bar.role for bar in rows],
+            "term": [bar.term for bar in rows],
+            "text": [self._text(bar.text) for bar in rows],
         }
 
     def progress(self) -> dict[str, Any]:
@@ -210,16 +215,17 @@ class _Columns:
         return {
             "at": _differences(progress.at for progress in rows),
             "host": [self._host(progress.lane) for progress in rows],
-            "last_index": [progress.last_index for progress in rows],
-            "last_term": [progress.last_term for progress in rows],
-            "commit_index": [progress.commit_index for progress in rows],
             "applied_index": [progress.applied_index for progress in rows],
         }
 
-    def logs(self) -> list[Any]:
-        """Returns a row for each log edit: [time, host, first index, the terms from there on, snapshot index]."""
-        edits = self._trace.log_edits
-        return [[edit.at, self._host(edit.lane), edit.first, edit.terms, edit.snapshot_index] for edit in edits]
+    def logs(self) -> dict[str, Any]:
+        rows = log_changes(self._trace)
+        return {
+            "at": _differences(change.at for change in rows),
+            "host": [self._host(change.host) for change in rows],
+            "log": [change.log and (change.log.first, change.log.runs) for change in rows],
+            "commit": [change.commit for change in rows],
+        }
 
     def band(self, band: Band) -> dict[str, Any]:
         return {

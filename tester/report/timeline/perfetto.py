@@ -5,6 +5,7 @@
 The trace has a process for the run, for the network, and for each server and clerk. A process has one thread for each
 kind of activity:
 
+    about         for the run: one slice, which says that roles and indices are inferred from messages
     role          slices: follower, candidate, leader or down, with the term; last, commit and applied index as counters
                   (all as the messages show them; see `RoleSpan` and `Progress`)
     operations    slices: a clerk's operation from its call to its return
@@ -51,6 +52,7 @@ _NETWORK: Final = "network"
 
 _ROWS: Final = (
     "verdict",
+    "about",
     "role",
     "operations",
     "controls",
@@ -68,6 +70,8 @@ _ROWS: Final = (
 """The threads of a process, from top to bottom."""
 
 _ROLES: Final = {"F": "follower", "C": "candidate", "L": "leader", "-": "down"}  # a run without Raft has no roles
+
+_INFERRED: Final = "roles, terms, last and commit indices are inferred from messages; a server's own fields may differ"
 
 _NOTE_ROWS: Final = {
     "boot": "life",
@@ -168,12 +172,16 @@ class _Trace:
     # -------------------------------------------------------------- servers and clerks
 
     def _roles(self) -> None:
+        if self._trace.has_raft:
+            self._add(_RUN, "about", 0, self._trace.end, _INFERRED, "about")
         for span in self._trace.roles:
             if not span.role:
                 continue
             role = _ROLES[span.role]
             name = role if span.role == "-" else f"{role}, term {span.shown_term}"
-            self._add(span.lane, "role", span.start, span.end, name, "role", role=role, term=span.shown_term)
+            slice_ = self._add(span.lane, "role", span.start, span.end, name, "role", role=role, term=span.shown_term)
+            if span.role != "-":
+                slice_.args["source"] = "inferred from messages"
 
     def _calls_of_the_test(self) -> None:
         for call in self._trace.calls:

@@ -19,6 +19,7 @@ from labrpc.wire.journal import Annotated, Printed, Saved, Saving
 from tester.clusters.options import forget_compiled_code
 from tester.clusters.run import Run, Stretch
 from tester.judge.trace.journal_reader import Reader
+from tester.tools.play.live_states import LiveStates
 from tester.tools.play.opening import new_story
 from tester.tools.play.saved_test import Step, step
 from tester.tools.play.story import STEPS, TICK_NS, Story
@@ -63,6 +64,7 @@ class Session:
 
     story: Story
     reader: Reader
+    states: LiveStates
     verdict: Verdict | None
     _cut: Step | None
     """If the user went back into the middle of a step, this is the whole step. Otherwise it is None."""
@@ -211,6 +213,7 @@ class Session:
         self.verdict = self._cut = None
         self.story = self._open.enter_context(self.opening.begin(self.run))
         self.reader, self._visible_events = Reader(), 0
+        self.states = LiveStates(self.run.code_recorder, self.reader)
         journal = self.story.cluster.journal
         for event in journal:
             self._read(event)
@@ -221,6 +224,7 @@ class Session:
 
     def _read(self, event: Any) -> None:
         if self.reader.unpruned >= 2 * SHOWN_EVENTS:
+            self.states.prune(event.at)
             self.reader.prune(SHOWN_EVENTS, event.at)
         self.reader.take(event)
         if type(event) not in (Annotated, Printed, Saved, Saving):

@@ -16,6 +16,7 @@ from tester.report.clues.find_clues import find_clues
 from tester.report.timeline.page_cause import PageCause, cause_of
 from tester.report.timeline.page_code import code_of
 from tester.report.timeline.page_data import data_of
+from tester.report.timeline.page_states import RoleBar, role_bars
 from tester.tools.play.session import Session
 from tester.tools.play.story import kind_of
 
@@ -28,7 +29,7 @@ def view_of(session: Session) -> dict[str, Any]:
     """Returns the session's state as JSON data for the page. The page passes the item "run" to `showRun`."""
     story, verdict, recorder, now = session.story, session.verdict, session.run.code_recorder, session.now
     assert recorder is not None
-    cluster, trace = story.cluster, session.reader.so_far(now)
+    cluster, trace = story.cluster, session.states.trace(now)
     clues = find_clues(trace, verdict, cluster.protocol) if verdict and trace.is_whole else []
     causes = find_causes(trace, verdict, clues, recorder) if verdict else Causes()
     run = data_of(trace, verdict_at=now if verdict else None, named=verdict.events if verdict else ())
@@ -40,6 +41,7 @@ def view_of(session: Session) -> dict[str, Any]:
         "code": code_of(_recent(recorder.recording, trace), run["hosts"]),
     }
     coordinator = cluster.coordinator
+    last_bars = {server: bars[-1] for server, bars in role_bars(trace).items()}
     return {
         "run": run,
         "title": session.opening.title,
@@ -51,19 +53,18 @@ def view_of(session: Session) -> dict[str, Any]:
         "ahead": len(session.ahead),
         "steps": [str(step) for _, step in session.steps[-100:]],
         "work": "store" if isinstance(cluster, WithClerks) else "raft" if isinstance(cluster, RaftCluster) else "",
-        "servers": [_server(session, name, trace) for name in cluster.names],
+        "servers": [_server(session, name, last_bars.get(name)) for name in cluster.names],
         "flights": _flights(session, trace),
     }
 
 
-def _server(session: Session, name: str, trace: RunTrace) -> dict[str, Any]:
+def _server(session: Session, name: str, last_bar: RoleBar | None) -> dict[str, Any]:
     coordinator = session.story.cluster.coordinator
-    last = next((span for span in reversed(trace.roles) if span.lane == name), None)
     return {
         "name": _argument(name),
         "title": host_title(name),
-        "role": last.role if last else "",
-        "term": last.shown_term if last else 0,
+        "role": last_bar.role if last_bar else "",
+        "term": last_bar.term if last_bar else None,
         "is_up": coordinator.is_up(name),
         "is_paused": coordinator.is_paused(name),
         "side": coordinator.network.side_of(name),

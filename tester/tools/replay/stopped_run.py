@@ -11,9 +11,9 @@ from rich.text import Text
 from labrpc.base.host_names import host_title, is_clerk
 from tester.clusters.cluster import Cluster
 from tester.judge.trace.journal_reader import read
-from tester.judge.trace.run_elements import ROLE_NAMES
 from tester.report.failures.report_sections import title_line
 from tester.report.story.listing import LAST_EVENTS, listing_of
+from tester.report.timeline.page_states import role_bars
 from tester.report.timeline.sequence_diagram import listing_lines
 
 __all__ = ["stopped_run_text"]
@@ -24,7 +24,7 @@ _MOST_EVENTS = 200_000
 def stopped_run_text(cluster: Cluster, at: int, *, colour: bool) -> str:
     """Returns the timeline and the state of each host as terminal text, for a run that was stopped at `at` ns.
 
-    The cluster must still be open. The servers are not called: their roles and terms are inferred from their messages.
+    The cluster must still be open. The servers are not called, so their headings say only what their messages show.
     """
     width = max(80, min(shutil.get_terminal_size((110, 40)).columns, 160))
     out = io.StringIO()
@@ -35,18 +35,16 @@ def stopped_run_text(cluster: Cluster, at: int, *, colour: bool) -> str:
     _section(console, f"What happened up to {at / 1e9:g} s")
     for line in listing_lines(listing_of(trace, most=LAST_EVENTS), width):
         console.print(line, soft_wrap=True)
-    last = {span.lane: span for span in trace.roles}
+    deed_by_server = {server: bars[-1].text for server, bars in role_bars(trace).items()}
     coordinator = cluster.coordinator
     for name in coordinator.hosts:
         if not coordinator.is_up(name):
             _section(console, f"{host_title(name)}: down")
             continue
-        span = last.get(name)
-        role = ""
-        if span is not None and span.role in ROLE_NAMES:
-            role = f", {ROLE_NAMES[span.role]} in term {span.shown_term} according to its messages"
+        deed = deed_by_server.get(name)
+        by_messages = f"; according to its messages, it {deed}" if deed else ""
         cut = "" if is_clerk(name) or cluster.network.is_connected(name) else ", disconnected"
-        _section(console, f"{host_title(name)}: up{role}{cut}")
+        _section(console, f"{host_title(name)}: up{cut}{by_messages}")
         console.print(Text(coordinator.threads_of(name)), soft_wrap=True)
     return out.getvalue().lstrip("\n").rstrip() + "\n"
 

@@ -106,18 +106,22 @@ const rank = (look) => (KINDS[look >> 1] === "heartbeat" ? 0 : 1 + (look % 2 ? 0
 function drawLook(c, rows, colour, dashed, thick, withHeads) {
   const lines = [];
   const heads = [];
+  const rings = [];
   const losses = [];
   for (const message of rows) {
     const [line, ...duplicates] = linesOf(message);
     if (!line) continue;
     lines.push(line, ...duplicates);
-    heads.push(...duplicates);
-    if (messages.state[message] === ARRIVED || isOutlasting(message)) heads.push(line);
+    if (messages.request[message] >= 0) rings.push(...duplicates); // a call waits for only one reply
+    else heads.push(...duplicates);
+    if (messages.unread.has(message) || isOutlasting(message)) rings.push(line);
+    else if (messages.state[message] === ARRIVED) heads.push(line);
     else if (messages.state[message] === LOST) losses.push(line);
   }
   drawLines(c, colour, thick, lines, dashed ? [5, 3] : []);
   c.fillStyle = colour;
   if (withHeads) drawHeads(c, heads, thick > 2 ? 10 : 7);
+  if (withHeads) drawRings(c, rings, colour);
   if (losses.length) drawLosses(c, losses, thick);
 }
 
@@ -132,6 +136,13 @@ function drawHeads(c, lines, size) {
     c.closePath();
   }
   c.fill();
+}
+
+function drawRings(c, lines, colour) {
+  for (const [, , x1, y1] of lines) {
+    fillDot(c, colour, x1, y1, 4);
+    fillDot(c, colours.page, x1, y1, 2.6);
+  }
 }
 
 function drawLosses(c, lines, thick) {

@@ -54,7 +54,7 @@ const messages = (() => {
   return {
     count, sent, end, last, state, request, replies, again, ...ordersOf(m), lost: m.lost, label: m.label, body: m.body,
     method: m.method, size: m.size, from: Int32Array.from(m.from), to: Int32Array.from(m.to),
-    kind: Uint8Array.from(m.kind),
+    kind: Uint8Array.from(m.kind), unread: new Set(m.unread),
   };
 })();
 const [ARRIVED, LOST, UNDERWAY] = [0, 1, 2];
@@ -117,9 +117,10 @@ const roles = (() => {
   return byHost(data.roles.host).map((rows) => ({
     start: picked(starts, rows),
     order: picked(orders, rows),
-    end: Float64Array.from(rows, (row) => starts[row] + data.roles.took[row]),
+    end: Float64Array.from(rows, (_, nth) => starts[rows[nth + 1]] ?? data.end),
     role: Array.from(rows, (row) => data.roles.role[row]),
     term: Array.from(rows, (row) => data.roles.term[row]),
+    text: Array.from(rows, (row) => texts[data.roles.text[row]]),
   }));
 })();
 
@@ -127,10 +128,16 @@ const progress = (() => {
   const at = summed(data.progress.at);
   return byHost(data.progress.host).map((rows) => ({
     at: picked(at, rows),
-    last: picked(data.progress.last_index, rows),
-    lastTerm: picked(data.progress.last_term, rows),
-    commit: picked(data.progress.commit_index, rows),
     applied: picked(data.progress.applied_index, rows),
+  }));
+})();
+
+const logChanges = (() => {
+  const at = summed(data.logs.at);
+  return byHost(data.logs.host).map((rows) => ({
+    at: picked(at, rows),
+    log: picked(data.logs.log, rows, Array),
+    commit: picked(data.logs.commit, rows, Array),
   }));
 })();
 
@@ -148,11 +155,26 @@ function roleAt(host, time) {
   return at < 0 ? null : { role: all.role[at], term: all.term[at] };
 }
 
-function progressAt(host, time) {
-  const all = progress[host];
-  const at = lastUpTo(all.at, time);
-  if (at < 0) return null;
-  return { last: all.last[at], lastTerm: all.lastTerm[at], commit: all.commit[at], applied: all.applied[at] };
+const appliedAt = (host, time) => progress[host].applied[lastUpTo(progress[host].at, time)] ?? null;
+const commitAt = (host, time) => logChanges[host].commit[lastUpTo(logChanges[host].at, time)] ?? null;
+
+/**
+ * Returns a server's log as { terms, snapshot }: the term at each index, and the last index that it has dropped.
+ * Returns null if the log is unknown. Without a recording, `terms` has all that the server has sent or acknowledged.
+ */
+function logAt(host, time) {
+  const all = logChanges[host];
+  const latest = lastUpTo(all.at, time);
+  if (!all.log[latest]) return null;
+  const snapshot = data.is_observed ? all.log[latest][0] - 1 : 0;
+  const terms = new Array(snapshot + 1);
+  for (const [first, runs] of all.log.slice(data.is_observed ? latest : 0, latest + 1)) {
+    let index = first;
+    for (const [term, count] of runs) {
+      for (let nth = 0; nth < count; nth++) terms[index++] = term;
+    }
+  }
+  return { terms, snapshot };
 }
 
 const holds = (band, time) => band.start <= time && (time < band.end || (band.end >= data.end && time >= band.end));

@@ -96,15 +96,28 @@ function drawName(c, lane) {
 }
 
 function drawStanding(c, lane, top) {
-  const role = roleAt(lane.host, state.cursor);
-  const at = progressAt(lane.host, state.cursor);
-  if (!role || !role.role) return;
+  const room = lane.height > 88 ? 3 : lane.height >= 78 ? 2 : 1; // lines
   setText(c, colours.soft, 11);
-  const row = (text, nth) => labelAt(c, clipped(c, text, gutter - 14), [[12, top + 3 + ROLE + 8 + nth * 15]]);
-  row(role.role === "-" ? "down" : `${role.role} · term ${role.term}`, 0);
-  if (!at || role.role === "-" || !hasLog || lane.height < 78) return;
-  row(`last ${at.last}`, 1);
-  if (lane.height > 88) row(`commit ${at.commit}`, 2);
+  standingLines(lane.host).slice(0, room).forEach((text, nth) => {
+    labelAt(c, clipped(c, text, gutter - 14), [[12, top + 3 + ROLE + 8 + nth * 15]]);
+  });
+}
+
+/** Returns what is known about a server at the cursor, in lines that fit into the gutter. */
+function standingLines(host) {
+  const { role, term } = roleAt(host, state.cursor) ?? { role: "", term: null };
+  if (role === "-") return ["down"];
+  const named = (name, value) => (value === null ? "" : `${name} ${value}`);
+  const lines = [];
+  if (data.is_observed) {
+    const log = logAt(host, state.cursor);
+    lines.push([role, named("term", term)].filter(Boolean).join(" · "));
+    if (hasLog) lines.push(named("last", log && log.terms.length - 1), named("commit", commitAt(host, state.cursor)));
+  } else {
+    lines.push(role ? ROLES[role].word : named("saw term", term));
+    if (hasLog) lines.push(named("applied", appliedAt(host, state.cursor)));
+  }
+  return lines.filter(Boolean);
 }
 
 // -------------------------------------------------------------- overview

@@ -39,8 +39,7 @@ const events = (() => {
   });
   roles.forEach((all, server) => {
     for (let i = 1; i < all.start.length; i++) {
-      const same = all.role[i] === all.role[i - 1] && all.term[i] === all.term[i - 1];
-      if (all.role[i] && all.role[i] !== "-" && !same) add(all.start[i], all.order[i], ROLE_BEGINS, i, server);
+      if (all.text[i] && all.role[i] !== "-") add(all.start[i], all.order[i], ROLE_BEGINS, i, server);
     }
   });
   // Sendings come last. A vote request also makes its sender a candidate, and that must be listed before the request.
@@ -88,12 +87,9 @@ function eventText(event) {
   const row = events.row[event];
   switch (events.type[event]) {
     case SENT: return `→ ${shortName(messages.to[row])}  ${labelOf(row)}`;
-    case ARRIVAL: return `← ${shortName(messages.from[row])}  ${labelOf(row)}`;
+    case ARRIVAL: return `← ${shortName(messages.from[row])}  ${labelOf(row)}${messages.unread.has(row) ? ": unread" : ""}`;
     case LOSS: return `✗ ${shortName(messages.to[row])}  ${labelOf(row)}: ${texts[messages.lost[row]]}`;
-    case ROLE_BEGINS: {
-      const all = roles[events.host[event]];
-      return `${all.role[row]}  ${ROLES[all.role[row]].word} of term ${all.term[row]}`;
-    }
+    case ROLE_BEGINS: return roles[events.host[event]].text[row];
     case NOTE: return `${SIGNS[NOTE_KINDS[notes.kind[row]]][0]} ${texts[notes.text[row]]}`;
     case INTERVAL_BEGINS: return `¶ begins ${intervalText(row)}`;
     case INTERVAL_ENDS: return `¶ ends, after ${intervalLength(row)}, ${intervalText(row)}`;

@@ -1,11 +1,12 @@
 // Draws what is in a lane: roles, faults and notes. If several things fall on one pixel, only one is drawn.
 
 const ROLES = {
-  L: { fill: "l", text: "l-text", word: "leader" },
-  C: { fill: "c", text: "c-text", word: "candidate" },
+  L: { fill: "l", text: "l-text", word: data.is_observed ? "leader" : "acts as leader" },
+  C: { fill: "c", text: "c-text", word: data.is_observed ? "candidate" : "asks for votes" },
   F: { fill: "f", text: "f-text", word: "follower" },
+  N: { fill: "f", text: "f-text", word: "not leader" },
   "-": { fill: "down", text: "down-text", word: "down" },
-  "": { word: "up" }, // in a run without Raft messages
+  "": { fill: "page", text: "soft", word: "up" }, // the role is unknown, or the server runs no Raft
 };
 
 function hatch(c, left, top, wide, high, colour, gap) {
@@ -30,7 +31,7 @@ function drawRoles(c, lane) {
   let drawnTo = -1;
   for (let i = Math.max(0, lastUpTo(all.start, view.from)); i < all.start.length && all.start[i] <= view.to; i++) {
     const [left, right] = visibleEnds(all.start[i], all.end[i]);
-    if (right < gutter || right < drawnTo + 0.5 || !all.role[i]) continue;
+    if (right < gutter || right < drawnTo + 0.5 || !all.text[i]) continue;
     drawnTo = right;
     const look = ROLES[all.role[i]];
     const wide = Math.max(right - left, 1);
@@ -39,6 +40,7 @@ function drawRoles(c, lane) {
       frameBox(c, colours["down-text"], 1, left + 0.5, top + 0.5, wide - 1, ROLE - 1);
     } else {
       fillBox(c, colours[look.fill], left, top, wide, ROLE);
+      if (!all.role[i]) frameBox(c, colours.line, 1, left + 0.5, top + 0.5, wide - 1, ROLE - 1);
       if (all.role[i] === "L") { // a leader also has a frame: colours alone are not enough
         for (const y of [top, top + ROLE - 2.5]) fillBox(c, colours["l-edge"], left, y, wide, 2.5);
       }
@@ -53,14 +55,13 @@ function drawRoleTexts(c, lane) {
   for (let i = Math.max(0, lastUpTo(all.start, view.from)); i < all.start.length && all.start[i] <= view.to; i++) {
     const left = Math.max(x(all.start[i]), gutter);
     const room = Math.min(x(all.end[i]), width) - left - 6;
-    if (room < 7 || !all.role[i]) continue;
+    if (room < 7 || !all.text[i]) continue;
     const { role, term } = { role: all.role[i], term: all.term[i] };
     const down = role === "-";
-    setText(c, colours[ROLES[role].text], 12, role === "F" || down ? 500 : 700);
-    const long = down ? "down" : `${role} · term ${term}`;
-    const short = down ? "-" : `${role}${term}`;
+    setText(c, colours[ROLES[role].text], 12, role === "L" || role === "C" ? 700 : 500);
+    const shorter = role ? [`${role}${term ?? ""}`, role] : [`t${term}`];
     const rim = down ? laneColour(lane) : colours[ROLES[role].fill];
-    labelBetween(c, long, left + 5, left + 5 + room, middle, { shorter: [short, role], rim });
+    labelBetween(c, all.text[i], left + 5, left + 5 + room, middle, { shorter, rim });
   }
 }
 

@@ -3,17 +3,18 @@
 const MOST_ENTRIES = 12; // in a row
 const TERM_COLOURS = ["red", "green", "yellow", "blue", "magenta", "cyan"];
 
-/** Returns each host's log as { terms, snapshot }: the term at each index, and the snapshot's last index. */
-function logsAt(time) {
-  const logs = hosts.map(() => ({ terms: [0], snapshot: 0 }));
-  for (const [at, host, first, terms, snapshot] of data.logs) {
-    if (at > time) break;
-    const log = logs[host];
-    log.terms.length = first;
-    for (const term of terms) log.terms.push(term);
-    log.snapshot = snapshot;
+/** Returns a server's row at the cursor. Its `remark` keeps an old or unknown log from looking like the present one. */
+function logRow(host) {
+  const row = { host, terms: [0], snapshot: 0, commit: 0, remark: "" };
+  const log = logAt(host, state.cursor);
+  if (!data.is_observed) return { ...row, ...log };
+  if (log) return { ...row, ...log, commit: commitAt(host, state.cursor) ?? 0 };
+  if (roleAt(host, state.cursor)?.role === "-") {
+    const times = logChanges[host].at;
+    const lastLog = logAt(host, times[lastUpTo(times, state.cursor)] - 1);
+    if (lastLog) return { ...row, ...lastLog, remark: "before it stopped" };
   }
-  return logs;
+  return { ...row, remark: "unknown" };
 }
 
 /** Chooses the indices to show. Long logs show only those near each log's end, commit index and first difference. */
@@ -23,10 +24,11 @@ function indicesOf(rows) {
   const marks = rows.flatMap(({ terms, commit }) => [
     terms.length - 1, commit, terms.findIndex((term, index) => term && term !== reference[index]),
   ]).filter((index) => index > 0);
+  const lowest = Math.max(1, Math.min(...rows.map(({ snapshot }) => snapshot))); // all have compacted what is below
   const chosen = new Set();
   for (let away = 0; away < longest && chosen.size < MOST_ENTRIES; away++) {
     for (const index of [data.disputed?.index ?? longest, longest, ...marks].flatMap((mark) => [mark - away, mark + away])) {
-      if (index > 0 && index <= longest && chosen.size < MOST_ENTRIES) chosen.add(index);
+      if (index >= lowest && index <= longest && chosen.size < MOST_ENTRIES) chosen.add(index);
     }
   }
   const sorted = [...chosen].sort((a, b) => a - b);
@@ -46,14 +48,13 @@ function entryCell({ terms, snapshot, commit }, index) {
 }
 
 function fillLogs() {
-  element("logs-section").hidden = !data.logs.length && !data.is_live;
+  element("logs-section").hidden = !hasLog && !data.is_live;
   if (element("logs-section").offsetParent === null) return;
-  const logs = logsAt(state.cursor);
-  const rows = servers.filter((host) => progress[host].at.length && !hiddenHosts.has(host))
-    .map((host) => ({ host, ...logs[host], commit: progressAt(host, state.cursor)?.commit ?? 0 }));
+  const runsRaft = (host) => progress[host].at.length || logChanges[host].at.length;
+  const rows = servers.filter((host) => runsRaft(host) && !hiddenHosts.has(host)).map(logRow);
   const indices = indicesOf(rows);
-  const titleOf = (host) => hostName(host) + (data.disputed?.index && hosts[host] === data.disputed.host ? " claims" : "");
-  const rowOf = (row) => around("tr", node("th", titleOf(row.host)), ...indices.map((index) => entryCell(row, index)));
+  const rowOf = (row) => around("tr", node("th", hostName(row.host)),
+    ...indices.map((index) => entryCell(row, index)), row.remark && node("th", row.remark));
   const heads = around("tr", node("th", "index"), ...indices.map((index) => node("th", index ?? "…")));
   element("logs").replaceChildren(heads, ...rows.map(rowOf));
 }

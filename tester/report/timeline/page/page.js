@@ -188,6 +188,7 @@ function buildSigns() {
   element("signs").replaceChildren();
   for (const [sign, , text] of Object.values(SIGNS)) element("signs").append(node("dt", sign), node("dd", text));
   const lines = [["⟶", "a message; dashed: a reply; ✗ at its end: lost"],
+    ["⊸", "a message that is still under way, or a reply that nobody waited for any more"],
     ["▬", "an annotation with a duration"],
     ["▨", "a fault of the network, or of one host's connection, while it lasts"]];
   if (marks.length) lines.push(["○", "red: part of the verdict; blue: a call that led to the failure; amber: a finding or clue"]);
@@ -198,6 +199,8 @@ function buildSigns() {
 }
 
 document.documentElement.classList.toggle("no-raft", !data.has_raft);
+document.documentElement.classList.toggle("is-observed", data.is_observed);
+element("not-leader").hidden = !data.roles.role.includes("N");
 if (state.byEvents === null) [state.byEvents, shown.save] = [data.verdict_at !== null, Boolean(data.is_about_saves)];
 buildFilters();
 buildLaneList();

@@ -26,24 +26,28 @@ function standing(host) {
   return parts.join("; ");
 }
 
+function lastEntryCell(host) {
+  const log = logAt(host, state.cursor);
+  if (!log) return cell("");
+  const index = log.terms.length - 1;
+  return cell(log.terms[index] ? `${index} (t${log.terms[index]})` : index);
+}
+
 function stateRows(host) {
   const role = roleAt(host, state.cursor);
-  const known = progressAt(host, state.cursor);
   const row = node("tr");
   row.dataset.host = hosts[host];
   const letter = role ? role.role : "";
   const chip = node("span", role ? letter || "up" : "?", `chip chip-${letter === "-" ? "down" : letter}`);
   chip.title = role ? ROLES[letter].word : "has not started";
-  const { last, lastTerm, commit, applied } = known || {};
-  const lastCell = cell(known ? `${last} (t${lastTerm})` : "");
-  lastCell.title = known ? `index ${last} of term ${lastTerm}` : "";
-  row.append(cell(hosts[host]), around("td", chip), cell(letter ? role.term : ""), lastCell,
-    cell(known ? commit : ""), cell(known ? applied : ""));
+  row.append(cell(hosts[host]), around("td", chip), cell(role?.term ?? ""), lastEntryCell(host));
+  if (data.is_observed) row.append(cell(commitAt(host, state.cursor) ?? ""));
+  row.append(cell(appliedAt(host, state.cursor) ?? ""));
   const rows = [row];
   const trouble = standing(host);
   if (trouble) {
     const text = cell(`⚠ ${trouble}`, "status");
-    text.colSpan = 6;
+    text.colSpan = row.cells.length;
     rows.push(around("tr", text));
   }
   for (const tr of rows) {

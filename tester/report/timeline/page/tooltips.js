@@ -92,6 +92,7 @@ function fate(message) {
   }
   if (messages.state[message] === UNDERWAY) return [["arrived", "not before the end of the run"]];
   const rows = [["arrived", `${at(messages.end[message])}, after ${lengthText(took)}`]];
+  if (messages.unread.has(message)) rows.push(["unread", "its call had already timed out"]);
   for (const time of messages.again.get(message) || []) rows.push(["and again", at(time)]);
   return rows;
 }
@@ -193,12 +194,15 @@ function bandParts(band, host) {
 
 function roleParts(row, host) {
   const all = roles[host];
-  const role = all.role[row];
-  return [
-    node("strong", `${hostName(host)}: ${ROLES[role].word}${role === "-" || !role ? "" : ` of term ${all.term[row]}`}`),
-    list([["from", at(all.start[row])], ["to", `${at(all.end[row])}, ${lengthText(all.end[row] - all.start[row])}`],
-      ...(role === "-" || !role ? [] : [["source", "its messages, not its fields"]])]),
+  const isCut = data.begin > 0 && all.start[row] === data.begin; // the earlier events are left out
+  const rows = [
+    ["from", `${at(all.start[row])}${isCut ? " or earlier" : ""}`],
+    ["to", `${at(all.end[row])}, ${lengthText(all.end[row] - all.start[row])}`],
   ];
+  if (all.text[row] && all.role[row] !== "-") {
+    rows.push(["source", data.is_observed ? "its own fields" : "its messages, not its fields"]);
+  }
+  return [node("strong", `${hostName(host)}: ${all.text[row] || "up"}`), list(rows)];
 }
 
 function partsOf(thing) {

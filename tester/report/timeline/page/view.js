@@ -52,7 +52,7 @@ for (const band of runBands) {
 
 let laneOf = []; // host -> its lane; each lane has a `host`, -1 for the network
 let groupBands = []; // above the lanes of each group of servers
-const hasLog = progress.some((ofHost) => ofHost.last.some((last) => last > 0));
+const hasLog = data.logs.log.some(Boolean);
 
 function layOut() {
   height -= calloutRoom();

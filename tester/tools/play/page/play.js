@@ -82,7 +82,7 @@ function serverRow({ name, title, role, term, is_up: isUp, is_paused: isPaused, 
     button(isUp ? "crash" : "restart", () => act(isUp ? "crash" : "restart", [name])),
     button(isPaused ? "resume" : "pause", () => act(isPaused ? "resume" : "pause", [name]), { disabled: !isUp }),
   ];
-  const chip = node("span", isUp ? (role ? `${role}${term}` : "up") : "-", `chip chip-${isUp ? role : "down"}`);
+  const chip = node("span", isUp ? (role ? `${role}${term ?? ""}` : "up") : "-", `chip chip-${isUp ? role : "down"}`);
   const row = around("tr", node("td", title), around("td", chip), around("td", ...buttons, sides));
   row.dataset.server = name;
   return row;

@@ -119,8 +119,12 @@ def test_everything_else_that_happened_is_in_it():
     assert texts_of(data, calls["text"]) == ["put('x', '1', 0)", "get_state()", "get('x')"]
     assert texts_of(data, calls["result"]) == ["'OK'", "(1, False)", ""]
     assert calls["took"] == [40 * MS, 1 * MS, None]
-    assert [(role, term) for role, term in zip(data["roles"]["role"], data["roles"]["term"], strict=True)] == [
-        (span.role, span.term) for span in run.roles
+    roles = zip(host_names(data, data["roles"]["host"]), texts_of(data, data["roles"]["text"]), strict=True)
+    assert sorted((host, text) for host, text in roles if text) == [
+        ("0", "down"),
+        ("0", "has sent or received term 1"),
+        ("2", "acts as leader, term 1"),
+        ("2", "asks for votes, term 1"),
     ]
     assert data["progress"]["applied_index"] == [step.applied_index for step in run.progress]
     assert [(band["kind"], band["hosts"], band["groups"]) for band in data["bands"]] == [

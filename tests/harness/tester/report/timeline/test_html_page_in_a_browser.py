@@ -7,6 +7,7 @@ from typing import Any
 
 import pytest
 
+from labrpc.analysis.recording.recording import NOT_LEADER, Log, ServerState
 from labrpc.base.verdict import ASSERTION
 from labrpc.wire.codec import encode
 from labrpc.wire.journal import (
@@ -25,7 +26,7 @@ from tester.judge.trace.run_elements import RunTrace
 from tester.porcupine import KvInput, KvOutput, Operation, check_operations_verbose, kv_model
 from tester.report.timeline.html_page import write_page
 from tests.harness.journals import MS, sent
-from tests.harness.pages import HOSTILE, IN_LIGHT_AND_DARK, settle
+from tests.harness.pages import HOSTILE, IN_LIGHT_AND_DARK, chart_texts, settle
 from tests.harness.tester.report.timeline.runs_for_pages import OPERATIONS, journal, lasting, synthetic
 
 
@@ -130,7 +131,7 @@ def test_pointing_at_an_operation_a_role_and_a_fault_shows_them(show):
     assert "in the order" in operation
     assert "state after" in operation
     assert "about 0.160000000 s" in operation  # between its call and its return
-    assert "leader of term 1" in hover(page, "server 2: leader")
+    assert "its messages, not its fields" in hover(page, "server 2: acts as leader, term 1")
     assert "the end of the run, 50 ms" in hover(page, "partition 0 1")
     assert "reaches nobody" in hover(page, "server 1: disconnected")
 
@@ -138,13 +139,13 @@ def test_pointing_at_an_operation_a_role_and_a_fault_shows_them(show):
 def test_the_state_at_the_cursor_is_that_of_its_time(show):
     page = show(read(journal()), "#t=0.115")
     assert states(page) == {
-        "0": ["F", "1", "0 (t0)", "0", "0"],
-        "1": ["F", "0", "0 (t0)", "0", "0"],
-        "2": ["C", "1", "0 (t0)", "0", "0"],
+        "0": ["up", "1", "", "0"],
+        "1": ["up", "", "", "0"],
+        "2": ["C", "1", "", "0"],
     }
     page = show(read(journal()), "#t=0.24")
     assert states(page)["0"][0] == "-"
-    assert states(page)["2"] == ["L", "1", "1 (t1)", "1", "1"]
+    assert states(page)["2"] == ["L", "1", "1 (t1)", "1"]
     assert page.locator("#states .status").all_inner_texts() == ["⚠ disconnected from all others"] * 3
     assert "partition 0 1" in page.locator("#network").inner_text()
     page = show(read(journal()), "#t=0.2005")
@@ -153,6 +154,71 @@ def test_the_state_at_the_cursor_is_that_of_its_time(show):
         "⚠ disconnected from 2",
         "⚠ disconnected from all others",
     ]
+
+
+@pytest.mark.slow
+def test_without_a_recording_the_chart_speaks_of_messages(show):
+    page = show(read(journal()), "#t=0.19")
+    visible_text = " ".join([page.locator("body").inner_text(), *(label.text for label in chart_texts(page))])
+    assert "Entries sent or acknowledged" in visible_text
+    assert "acts as leader" in page.locator("footer").inner_text()
+    assert [word for word in ("follower", "candidate", "commit", "Logs") if word in visible_text] == []
+    assert page.locator("#logs .entry").count() == 2
+    assert page.locator("#logs .committed").count() == 0
+
+
+@pytest.mark.slow
+def test_with_a_recording_no_guess_fills_in_what_is_unknown(show):
+    trace = read(journal())
+    trace.states = [
+        ServerState(MS, 4, "0", "F", 7, 5, Log(5, ((6, 1), (7, 1)))),
+        ServerState(MS, 4, "1", NOT_LEADER),
+        ServerState(MS, 4, "2"),  # by its messages, it is the leader and has an entry
+        ServerState(next(note.at for note in trace.notes if note.kind == "crash"), 0, "0"),
+    ]
+    page = show(trace, "#t=0.19")
+    assert states(page) == {
+        "0": ["F", "7", "6 (t7)", "5", "0"],
+        "1": ["N", "", "", "", "0"],
+        "2": ["up", "", "", "", "1"],
+    }
+    assert "not leader" in page.locator("footer").inner_text()
+    assert [label.text for label in chart_texts(page) if "leader" in label.text] == ["not leader"]
+    page = show(trace, "#t=0.24")
+    rows = [" ".join(text.split()) for text in page.locator("#logs tr").all_inner_texts()]
+    assert rows[1:] == ["server 0 6 7 before it stopped", "server 1 unknown", "server 2 unknown"]
+
+
+COUNT_HEADS = """() => {
+    const canvas = CanvasRenderingContext2D.prototype;
+    const { closePath, moveTo } = canvas;
+    let corner = "";
+    window.heads = new Set(); // only the head of an arrow is a closed path
+    canvas.moveTo = function (...point) { corner = String(point); moveTo.apply(this, point); };
+    canvas.closePath = function () { window.heads.add(corner); closePath.call(this); };
+}"""
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("arrivals", "is_unread", "heads"),
+    [(1, False, 2), (1, True, 1), (0, False, 1), (2, False, 2)],
+    ids=["read", "unread", "under way", "duplicated"],
+)
+def test_a_reply_has_a_head_only_if_it_was_read(show, arrivals, is_unread, heads):
+    events = [
+        *(Booted(0, host, 1, 0, 0) for host in "01"),
+        sent(10, 1, "0", "1", "KV.get"),
+        Delivered(20 * MS, 1),
+        sent(30, 2, "1", "0", "KV.get", 1),
+        *(Delivered((40 + number) * MS, 2) for number in range(arrivals)),
+    ]
+    trace = read(events)
+    trace.messages[2].is_unread = is_unread
+    page = show(trace, "#from=0&to=0.05", verdict=ASSERTION.broken("a wrong reply", events=(5,)))
+    page.evaluate(COUNT_HEADS)
+    chart_texts(page)  # draws a frame
+    assert page.evaluate("window.heads.size") == heads
 
 
 def test_where_nobody_sends_a_message_of_raft_no_role_is_shown(show):
@@ -312,7 +378,7 @@ def test_keys_step_through_the_events_of_the_chosen_lane(show):
     assert texts == [
         "▲ starts",
         "← 2 vote?, term 1",
-        "F follower of term 1",
+        "has sent or received term 1",
         "→ 2 vote yes, term 1",
         "← 2 heartbeat, term 1",
     ]
@@ -343,7 +409,7 @@ def test_what_happens_at_one_instant_is_listed_as_the_journal_has_it(show):
         "▸ get('x')",
         "◂ get('x') → '1'",
         "▸ get('y')",
-        "C candidate of term 1",
+        "asks for votes, term 1",
         "→ 1 vote?, term 1",
         "▿ saves 80 bytes",
     ]
@@ -443,7 +509,7 @@ DRAWN = """async () => {
     const drawing = CanvasRenderingContext2D.prototype;
     const calls = [];
     const kept = new Map();
-    for (const name of ["fillRect", "strokeRect", "fillText", "moveTo", "lineTo", "arc", "stroke", "fill"]) {
+    for (const name of ["fillRect", "strokeRect", "fillText", "moveTo", "moveTo", "arc", "stroke", "fill"]) {
         const draw = drawing[name];
         kept.set(name, draw);
         drawing[name] = function (...where) { calls.push([name, ...where]); return draw.apply(this, where); };

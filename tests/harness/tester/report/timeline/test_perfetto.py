@@ -155,6 +155,8 @@ def test_the_verdict_has_its_fields_as_arguments():
 
 def test_a_small_run_is_drawn_as_it_was():
     assert drawn(SMALL, verdict=ASSERTION.broken("it broke")) == [
+        "run/about: roles, terms, last and commit indices are inferred from messages; "
+        "a server's own fields may differ, 0 to 13000000",
         "server 0/role: follower, term 0, 0 to 1000000",
         "server 1/role: follower, term 0, 0 to 2000001",
         "server 0/life: starts, 0",

@@ -143,6 +143,8 @@ FIGURE_7 = ["1114455666", "111445566", "1114", "11144556666", "111445566677", "1
 RAFTS = [each.name for each in load_all(ROOT) if "2D" in each.parts]
 WARNED = "async-that-blocks", "waits-for-the-heartbeat"
 """Designs that show what is only a warning."""
+WITHOUT_ROLES = "one-thread", "pre-vote", "preferred-leader"
+"""Designs that only record whether they lead. That field is found once there has been a leader."""
 
 
 @pytest.mark.exhaustive(but=["reference"])
@@ -158,7 +160,8 @@ def test_the_scenes_show_the_papers_figures_on_every_correct_raft(play, tmp_path
         shown[name] = [(logs, is_drawn and roles(session)) for logs in to_the_end(session)]
         assert session.verdict is None
         assert design in WARNED or session.story.cluster.coordinator.warnings == []
-    assert [roles for _, roles in shown["split-vote"]] == ["C1 C1 C1", "F2 L2 F2"]
+    expected_roles = ["1 1 1", "N2 L2 N2"] if design in WITHOUT_ROLES else ["C1 C1 C1", "F2 L2 F2"]
+    assert [roles for _, roles in shown["split-vote"]] == expected_roles
     assert [logs for logs, _ in shown["figure-7"][-2:]] == [FIGURE_7, ["11144556668"] * 7]
     assert [logs for logs, _ in shown["figure-8"][-2:]] == [["12", "12", "12", "1", "13"], ["12", *["13"] * 4]]
     snapshots = [note for note in session.reader.so_far(session.now).notes if note.kind == "snapshot"]

@@ -179,7 +179,7 @@ def test_until_shows_every_server_as_its_messages_tell_and_asks_it_nothing(repla
     code, text = replay(SHORT, "--seed", "7", "--until", "0.6")
     assert code == 0
     assert "What happened up to 0.6 s" in text
-    assert re.search(r"server \d: up, leader in term 1 according to its messages\n", text)
+    assert re.search(r"server \d: up; according to its messages, it acts as leader, term 1\n", text)
     assert re.search(r"server \d: down\n", text)
     assert "election timer sleeps" in text
     assert re.search(r"  Raft: me 0, .*current_term 1, voted_for \d, .*role LEADER|role LEADER", text)
