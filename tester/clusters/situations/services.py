@@ -1,6 +1,9 @@
 """The moves with which a script gives requests to a service, and checks the results.
 
 The counter of part 3B and the store of part 4 have the same moves, so one script can test both.
+
+A call may pass its request to Raft at any time, even in a later term or after the call has given up. The checks
+therefore allow overlapping calls to be executed in any order.
 """
 
 from __future__ import annotations
@@ -8,7 +11,7 @@ from __future__ import annotations
 import reprlib
 from abc import ABC, abstractmethod
 from collections.abc import Iterable
-from typing import cast
+from typing import NamedTuple, cast
 
 from tester.clusters.clerks import Clerk
 from tester.clusters.cluster import Task
@@ -24,6 +27,8 @@ _MOST_WRITES = 30
 """A service must take a snapshot within this many requests, or the script ends."""
 _SURELY_WAITING = 0.5
 """A call to `submit` may give up after a second. For half that time, it cannot have given up by a narrow margin."""
+_QUEUE_TIME = 2.0
+"""Seconds in which an unhindered leader executes the requests that are still queued after their calls gave up."""
 _KEY = "k"
 
 
@@ -70,6 +75,14 @@ class Service(ABC):
         raise NotReached("the leader takes a snapshot")
 
 
+class _Beginning(NamedTuple):
+    """When a call began, the term of its server then, and how many increments were already known to have succeeded."""
+
+    time: float
+    term: int
+    successes: int
+
+
 class CounterService(Service):
     """Increments the counter by calling `submit`."""
 
@@ -78,28 +91,35 @@ class CounterService(Service):
         self._cluster = cast(RSMCluster, stage.cluster)
         self._values: list[int] = []
         """The results of the successful increments."""
-        self._began: dict[Task, float] = {}
+        self._began: dict[Task, _Beginning] = {}
 
     def begin(self) -> Task:
         cluster = self._cluster
-        cluster.unsure += 1
+        term = cluster.rafts[0].trace.servers[str(self.stage.actor)].sent_term
         call = cluster.spawn(cluster.server(self.stage.actor).submit_surely, "inc")
-        self._began[call] = cluster.now
+        self._began[call] = _Beginning(cluster.now, term, len(self._values))
         cluster.sleep(MOMENT)
         return call
 
     def finish(self, *calls: Task) -> None:
         self.stage.until(lambda: all(call.done for call in calls), "submit returns")
-        values = [self._value_of(call) for call in calls if call.join()[0] == "OK"]
-        for value in sorted(values):
-            if value in self._values:
-                with self._cluster.examining(returning(value, count=2)):
-                    raise DISTINCT_RESULTS.failed(f"two increments returned the same value, {value}")
-            self._values.append(value)
-            self._cluster.unsure -= 1
-            if not self._cluster.is_possible(value, len(self._values)):
-                self.stage.linger()  # once the followers have caught up, the verdict can say where they differ
-            self._cluster.assert_count(value, len(self._values), is_idle=True)
+        successful_calls = [call for call in calls if call.join()[0] == "OK"]
+        for call in sorted(successful_calls, key=self._value_of):
+            self._check_count(call)
+
+    def _check_count(self, call: Task) -> None:
+        value = self._value_of(call)
+        if value in self._values:
+            with self._cluster.examining(returning(value, count=2)):
+                raise DISTINCT_RESULTS.failed(f"two increments returned the same value, {value}")
+        self._values.append(value)
+        # Of the calls that may have overlapped with this one, only the values show which were executed first.
+        earlier_successes = self._began[call].successes
+        increments = earlier_successes + sum(other <= value for other in self._values[earlier_successes:])
+        self._cluster.unsure = len(self._began) - increments
+        if not self._cluster.is_possible(value, increments):
+            self.stage.linger()  # once the followers have caught up, the verdict can say where they differ
+        self._cluster.assert_count(value, increments, is_idle=True)
 
     def _value_of(self, call: Task) -> int:
         value = call.join()[1]
@@ -116,35 +136,47 @@ class CounterService(Service):
         self.stage.until(lambda: call.done, "the old leader's submit returns")
         err, value = call.join()
         if err == "OK":
-            text = f"{_result_of(call)} on server 0, though no other server has received that request"
+            text = f"{_result_of(call)} on server 0, though the test has blocked its AppendEntries during the call"
             with self._cluster.examining(call):
                 raise OWN_RESULT.failed(text, 0, has_value=value is not None)
-        self._cluster.unsure -= 1
 
     def finish_promptly(self, *calls: Task) -> None:
         """Also checks that a call which is still waiting when its request has been executed returns OK."""
         cluster, server = self._cluster, self._cluster.server(self.stage.actor)
         expected = max(self._values, default=0) + len(calls)
-        began = min(self._began[call] for call in calls)
+        began = min(self._began[call].time for call in calls)
         within = began + _SURELY_WAITING - cluster.now
         if within > 0 and cluster.wait_until(lambda: server.counter() >= expected, within=within, every=MOMENT / 2):
             cluster.sleep(MOMENT)
-            self._demand_success([call for call in calls if not call.done], executed_after=cluster.now - began)
+            self._demand_success(calls, expected, executed_after=cluster.now - began)
         self.finish(*calls)
 
-    def _demand_success(self, waiting: list[Task], *, executed_after: float) -> None:
-        server = self._cluster.server(self.stage.actor)
-        term, _ = server.get_state()
+    def _demand_success(self, calls: tuple[Task, ...], counter: int, *, executed_after: float) -> None:
+        """Checks those of `calls` that are still waiting, now that the leader's counter has reached `counter`."""
+        server, coordinator = self._cluster.server(self.stage.actor), self._cluster.coordinator
+        waiting = [call for call in calls if not call.done]
+        state = self._began[calls[0]].term, True
+        if server.get_state() != state:
+            return
+        coordinator.calls_wait_until_ns = coordinator.now  # the script may have delayed older calls until now
         self.stage.has_time_limits = True  # a call that has missed its result may wait forever
         refused = [call for call in waiting if call.join()[0] != "OK"]
         self.stage.has_time_limits = False
-        if refused and server.get_state() == (term, True):
+        if refused and server.get_state() == state and self._has_counted(calls, counter):
             text = (
                 f"{_result_of(refused[0])} on server {server.index}, though that server is still the leader and had "
                 f"executed the request within {executed_after:.1f} s; the call has missed its result"
             )
             with self._cluster.examining(refused[0]):
                 raise GETS_ITS_RESULT.failed(text, server.index)
+
+    def _has_counted(self, calls: tuple[Task, ...], counter: int) -> bool:
+        """Whether the value `counter` included `calls`. If it included older requests instead, it rises further."""
+        has_older_requests = len(self._began) > len(self._values) + len(calls)
+        if not has_older_requests:
+            return True
+        self._cluster.sleep(_QUEUE_TIME)
+        return bool(self._cluster.server(self.stage.actor).counter() == counter)
 
 
 def _result_of(call: Task) -> str:

@@ -72,7 +72,8 @@ class Situation:
             return str(missed)
         except AssertionError as error:
             # Slow clocks, held messages and held threads can delay a correct server beyond any limit.
-            if stage.has_time_limits or not Verdict.of(error).breaks(CALLS_RETURN, FOLLOWS):
+            excused_rules = [FOLLOWS] if stage.has_time_limits else [FOLLOWS, CALLS_RETURN]
+            if not Verdict.of(error).breaks(*excused_rules):
                 raise
             return str(error)
         return ""

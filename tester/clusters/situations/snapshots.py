@@ -196,9 +196,11 @@ def snapshot_of_an_old_term(stage: Stage) -> None:
     stage.turn(0, [2], requests(HOLD, INSTALL))
     stage.await_held()
     stage.elect(1, [2])
+    disk = stage.cluster.coordinator.disk("2")
+    earlier_snapshot = disk.durable.snapshot
     stage.release(0)
     stage.linger()
-    if stage.has_applied(2, SNAPSHOT_AT):
+    if disk.durable.snapshot != earlier_snapshot:  # only server 0 takes snapshots
         stage.cluster.coordinator.warnings.append(
             "server 2 installed a snapshot from the leader of an older term (Fig. 13, step 1); that costs no points, "
             "because a snapshot contains only committed entries"

@@ -6,7 +6,7 @@ The waiting replica's clock runs slowly, so a call that polls Raft's term does n
 from __future__ import annotations
 
 from tester.clusters.service_cluster import ReplicatedKVCluster, RSMCluster
-from tester.clusters.situations.services import StoreService, service_on
+from tester.clusters.situations.services import CounterService, StoreService, service_on
 from tester.clusters.situations.situation import situation
 from tester.clusters.situations.stage import Stage
 
@@ -44,6 +44,11 @@ def covered_by_a_snapshot(stage: Stage) -> None:
     stage.may_restart(0)
     stage.elect(0, [1, 2])
     service.write([1, 2])
+    if isinstance(service, CounterService):
+        # Server 0 may pass the lost request to Raft again, so only another replica shows whether it counts too high.
+        stage.catch_up([1, 2])
+        stage.elect(1, [0, 2])
+        service.write([0, 2])
 
 
 @situation("brings back a leader's lost entry at the index of its new request", servers=5, cluster=RSMCluster)

@@ -7,9 +7,12 @@ import pytest
 from labrpc.base.code_rules import CALLS_RETURN
 from labrpc.base.verdict import Verdict
 from tester.clusters.clerks import RIGHT_RESULT
+from tester.clusters.service_cluster import RSMCluster
 from tester.clusters.situations import service_races, submits
+from tester.clusters.situations.services import CounterService
+from tester.clusters.situations.situation import situation
 from tester.instructor.correct_designs import load_all
-from tester.judge.graded_rules import GETS_ITS_RESULT, OWN_RESULT, RIGHT_COUNT
+from tester.judge.graded_rules import DISTINCT_RESULTS, GETS_ITS_RESULT, OWN_RESULT, RIGHT_COUNT
 from tests.harness.conftest import ROOT
 from tests.harness.solutions import attempt, changed_reference, plant, plant_mutant
 from tests.harness.tester.clusters.test_situations import play
@@ -31,7 +34,7 @@ SITUATIONS = [
 STORES = {design.name: design for design in load_all(ROOT) if design.name.startswith(("reference", "store"))}
 
 
-@pytest.mark.exhaustive(but=["reference", "store-that-polls"])
+@pytest.mark.exhaustive(but=["reference", "store-that-polls", "store-with-group-commit"])
 @pytest.mark.parametrize("design", STORES)
 def test_every_correct_store_reaches_every_situation(tmp_path, design):
     solution = plant(STORES[design], tmp_path)
@@ -96,6 +99,46 @@ def test_another_mistake_of_the_same_kind_fails(tmp_path, change):
     script, before, after = CHANGES[change]
     solution = changed_reference(tmp_path, before, after, "kvraft/rsm.py")
     assert "Error" not in str(failure_of(script, solution))
+
+
+def outbox_with(folder, before, after):
+    file = plant(STORES["store-with-an-outbox"], folder) / "kvraft/rsm.py"
+    assert before in file.read_text()
+    file.write_text(file.read_text().replace(before, after))
+    return folder
+
+
+PROPOSES = "answer.put(self._replicate(req))"
+
+
+def test_a_replaced_request_may_be_executed_when_its_server_leads_again(tmp_path):
+    retries = (
+        "while (result := self._replicate(req))[0] is not Err.OK: time.sleep(0.01)\n            answer.put(result)"
+    )
+    solution = outbox_with(tmp_path, PROPOSES, retries)
+    assert play(submits.covered_by_a_snapshot, part="3B", solution=solution)[0] == ""
+
+
+def test_a_replaced_request_that_only_its_own_replica_executes_fails(tmp_path):
+    executes = "result = self._replicate(req); answer.put(result)\n            if result[0] is not Err.OK: "
+    executes += "time.sleep(0.01); self.state_machine.do_op(req)"
+    solution = outbox_with(tmp_path, PROPOSES, executes)
+    assert failure_of(submits.covered_by_a_snapshot, solution).breaks(DISTINCT_RESULTS)
+
+
+def test_a_call_may_give_up_if_only_an_older_request_was_executed(tmp_path):
+    @situation("queues a request behind an older one", cluster=RSMCluster)
+    def script(stage):
+        service = CounterService(stage)
+        stage.elect(0, [1, 2])
+        service.begin_alone()
+        call = service.begin_alone()
+        stage.turn(0, [1, 2])
+        service.finish_promptly(call)
+        assert call.join()[0] == "WRONG_LEADER"
+
+    solution = outbox_with(tmp_path, PROPOSES, f"{PROPOSES}; time.sleep(2)")
+    assert play(script, part="3B", solution=solution)[0] == ""
 
 
 def test_a_clerk_that_reports_a_retried_put_as_refused_fails(tmp_path):
