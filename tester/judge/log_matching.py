@@ -50,11 +50,11 @@ class LogMatching(Check):
             first_term, event = self._sent.setdefault((append.term, index), (term, append.message.order))
             if term < before:
                 text = f"server {server} sent an entry of term {term} at index {index}, after one of term {before}"
-                is_reached = any(peer.sent_term >= before for peer in self.servers.values())
+                is_reached = self.trace.newest_term >= before
                 why = (
                     "but terms never decrease along a log (§5.3)"
                     if is_reached
-                    else "though no server has reached the higher term"
+                    else "though no server has sent a message in the higher term"
                 )
                 self.fail(TERMS_RISE, f"{text}, {why}", server, term=term, index=index)
             first = self.logs.entries[index, term]

@@ -46,8 +46,8 @@ class UpToDate(Check):
             return
         if vote.last_index > end.last_index and self._is_on_disk(server, vote.last_index, vote.last_term):
             text = (
-                f"server {server} has an entry of term {vote.last_term} at index {vote.last_index}, after one of term "
-                f"{end.last_term} at index {end.last_index}, but terms never decrease along a log (§5.3)"
+                f"{self._had_shown(server, end)} (term {end.last_term}), but has saved an entry of term "
+                f"{vote.last_term} at index {vote.last_index} (§5.3: terms never decrease along a log)"
             )
             self.fail(TERMS_RISE, text, server, term=vote.last_term, index=vote.last_index)
         text = (
@@ -66,8 +66,8 @@ class UpToDate(Check):
             own += f" (term {end.last_term})"
             offered += f" (term {vote.last_term})"
         text = (
-            f"{own}, but voted for server {reply.target}, whose log ends at {offered}; either server {reply.source} "
-            "has lost entries, or it compares logs wrongly (§5.4.1)"
+            f"{own}, but voted for server {reply.target}, which reported a log that ends at {offered}; either server "
+            f"{reply.source} has lost entries, or it compares logs wrongly (§5.4.1)"
         )
         self.fail(UP_TO_DATE, text, reply.source, term=vote.term, index=end.last_index)
 

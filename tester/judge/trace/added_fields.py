@@ -1,4 +1,7 @@
-"""Decides whether a field that a student has added to a successful reply may mean "I have only some of the entries".
+"""Decides what the fields that a student has added to a request or to a successful reply may mean.
+
+A request may carry *cargo*: entries or a snapshot outside the paper's fields. For example, `InstallSnapshot` may also
+carry the entries after the snapshot. The judge does not guess where in the log the cargo belongs.
 
 A follower may accept a part of a request, or may report how far its disk has got. The judge must not hold it to the
 whole request then. Most added fields are only hints for a refusal, though, and must not hide the follower's log.
@@ -8,9 +11,32 @@ from __future__ import annotations
 
 from typing import Any
 
-from tester.judge.trace.raft_exchanges import Append
+from labrpc.wire.codec import Record
+from tester.judge.trace.raft_exchanges import APPEND, INSTALL, Append
 
-__all__ = ["AddedFields"]
+__all__ = ["AddedFields", "has_cargo"]
+
+_PAPERS_FIELD = {APPEND: "entries", INSTALL: "data"}
+"""method -> the field in which the paper's request carries entries or a snapshot."""
+
+
+def has_cargo(method: str, request: Record) -> bool:
+    papers_field = _PAPERS_FIELD.get(method)
+    for name, value in request.fields.items():
+        if type(value) is not int and name != papers_field and _may_be_cargo(value):
+            return True
+    return False
+
+
+def _may_be_cargo(value: Any) -> bool:
+    """Whether `value` contains an entry, a row such as (term, command), or bytes, which may encode anything."""
+    if isinstance(value, Record):
+        value = value.fields
+    if isinstance(value, dict):
+        return "command" in value or _may_be_cargo(list(value.values()))
+    if isinstance(value, list | tuple):
+        return any(isinstance(part, list | tuple) or _may_be_cargo(part) for part in value)
+    return isinstance(value, bytes | bytearray) and len(value) > 0
 
 
 class AddedFields:

@@ -4,7 +4,7 @@
     replies --> up to which index each server, and a majority, is known to have those entries
 
 An acknowledgement counts from the moment it is sent, so the trace never knows less than the leader. Students may add
-fields of their own, and use them to acknowledge entries. The trace does not guess what such fields mean.
+fields of their own, and use them to carry or acknowledge entries. The trace does not guess what such fields mean.
 """
 
 from __future__ import annotations
@@ -19,7 +19,8 @@ from typing import Any, NamedTuple
 
 from labrpc.wire.codec import Record
 from labrpc.wire.journal import Booted, Saved, Saving
-from tester.judge.trace.raft_exchanges import Append, Vote
+from tester.judge.trace.raft_exchanges import VOTE, Append, Vote
+from tester.judge.trace.run_elements import Message
 from tester.judge.trace.server_trace import ServerTrace
 
 __all__ = ["KnownLogs", "Leadership", "LogEnd", "SentEntry"]
@@ -68,6 +69,8 @@ class Leadership:
 
         An append that the server refused counts only if it arrived twice, since the server may have accepted the copy.
         """
+        self.cargo_targets: set[str] = set()
+        """The servers that the leader's cargo has reached. They may have any of its entries; see `has_cargo`."""
         self.last_sent = 0
         """The highest index at which the leader has sent an entry. Its latest append may end at a lower index."""
 
@@ -106,6 +109,8 @@ class _Follower:
     """The highest term in its answers to leaders."""
     acknowledged: tuple[int, int] = (0, 0)
     """(the last term in which it acknowledged entries, the highest index that it acknowledged then)."""
+    cargo_term: int = 0
+    """The highest term of the requests with cargo that have reached it."""
 
 
 class _WholeLog:
@@ -336,6 +341,15 @@ class KnownLogs:
         if follower.acknowledged[0] == append.term:
             self.promised[message.number] = follower.acknowledged[1]
 
+    def cargo_arrived(self, request: Message, term: int) -> None:
+        """Records that a request of `term` may have brought entries or a snapshot that the trace cannot place."""
+        follower = self._followers[request.target]
+        follower.cargo_term = max(follower.cargo_term, term)
+        if term > self.ends[request.target].leaders_term:  # the cargo may replace entries of older leaders
+            del self.ends[request.target]
+        if term in self.terms and request.method != VOTE:  # a candidate has no entry of its term yet
+            self.terms[term].cargo_targets.add(request.target)
+
     def answered(self, append: Append, server: str) -> None:
         follower = self._followers[server]
         if append.reply_term > follower.answered_term:
@@ -409,10 +423,10 @@ class KnownLogs:
     def _has_log(self, name: str, append: Append) -> None:
         """Records that server `name` has the leader's log up to the end of `append`.
 
-        Records nothing if a newer leader's message has reached the server. That message may have truncated the log.
+        Records nothing if a newer leader's message or newer cargo has reached the server, and may have cut the log.
         """
         server = self._servers[name]
-        if server.leaders_term <= append.term:
+        if server.leaders_term <= append.term and self._followers[name].cargo_term <= append.term:
             end = server.incarnation, append.term, append.last_term, append.last
             if end > self.ends[name]:
                 self.ends[name] = LogEnd(*end)

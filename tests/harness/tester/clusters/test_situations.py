@@ -48,7 +48,7 @@ def test_every_situation_belongs_to_a_graded_test():
     assert {*SITUATIONS, *submits.__all__, *service_races.__all__} <= set(re.findall(r"\.(\w+)", marks))
 
 
-@pytest.mark.exhaustive(but=["reference", "go-shaped"])
+@pytest.mark.exhaustive(but=["reference", "go-shaped", "snapshot-with-entries"])
 @pytest.mark.parametrize("design", RAFTS)
 def test_no_correct_design_fails_and_the_usual_ones_reach_everything(tmp_path, design):
     solution = plant(RAFTS[design], tmp_path)

@@ -335,3 +335,10 @@ def test_what_a_copy_applies_counts_only_if_a_server_that_has_lost_nothing_appli
     wire.copies.applies = applies
     found = wire.probe.recover(1, append(0), 1, 5, 5, watches=True, anew=True)
     assert found == Recovery(False, applies if is_believed else [])
+
+
+def test_a_request_with_changed_indices_has_no_cargo():
+    wire = Wire(State(term=5))
+    wire.ask_vote(0, 1, 5, cargo=b"entries")
+    assert wire.probe.forgets_entries(1, Record("Args", {**append(0, 5).fields, "cargo": b"entries"}))
+    assert [request for request in wire.copies.requests if "cargo" in request.fields] == []

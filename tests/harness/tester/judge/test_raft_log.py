@@ -121,7 +121,7 @@ def test_figure_8_an_older_entry_committed_by_counting_is_named():
     wire.replicate(0, 2, (1, 1), (2, "b"), to=[1])  # (a): index 2, term 2, on servers 0 and 1
     wire.replicate(0, 4, (1, 1), (2, "b"), to=[1, 2])  # (c): server 0 leads term 4 and brings it to a majority
     with breaks(OWN_TERM, 0, index=2):
-        wire.apply(0, 2)
+        wire.apply(0, 2, "b")
 
 
 @nearly_breaks(OWN_TERM, ON_A_MAJORITY)
@@ -267,7 +267,7 @@ def test_without_disks_a_raft_with_fields_of_its_own_is_judged_by_what_has_reach
     wire.apply(0, 1)
     wire.accept(wire.append(0, 1, (1, 1), (1, "b"), target=1), 1, 1, answers=73)
     with breaks(ON_A_MAJORITY, 0, index=2):
-        wire.apply(0, 2)
+        wire.apply(0, 2, "b")
 
 
 def test_without_disks_only_an_entry_of_an_older_term_is_explained_by_its_term():
@@ -275,8 +275,38 @@ def test_without_disks_only_an_entry_of_an_older_term_is_explained_by_its_term()
     wire.accept(wire.append(0, 2, (0, 0), (2, "a"), target=1), 1, 2, answers=71)
     for follower in (1, 2):
         wire.accept(wire.append(0, 4, (0, 0), (2, "a"), target=follower), follower, 4, answers=72 + follower)
+    with breaks(OWN_TERM, 0, index=1):
+        wire.apply(0, 1, "a")
+
+
+@pytest.mark.parametrize("has_disks", [True, False], ids=["with disks", "nothing saved"])
+def test_figure_8_is_not_blamed_for_an_entry_that_the_leader_has_not_sent(has_disks):
+    wire = Wire(has_disks=has_disks)
+    wire.holders = {0, 1, 2}
+    wire.append(3, 2, (0, 0), (2, "a"), target=1)
+    wire.accept(wire.append(0, 4, (0, 0), target=1), 1, 4, answers=71)
+    wire.accept(wire.append(0, 4, (0, 0), target=2), 2, 4, answers=72)
     with breaks(ON_A_MAJORITY, 0, index=1):
-        wire.apply(0, 1)
+        wire.apply(0, 1, "new")
+
+
+@pytest.mark.parametrize("term", [3, 5], ids=["of an older term", "of the leader's term"])
+def test_a_majority_for_another_entry_at_the_index_is_not_figure_8(term):
+    wire = Wire()
+    wire.replicate(0, 4, (0, 0), (2, "a"), to=[1, 2])
+    wire.replicate(4, 5, (0, 0), (term, "b"), to=[3])
+    with breaks(ON_A_MAJORITY, 4, index=1):
+        wire.apply(4, 1, "b")
+
+
+def test_a_disk_with_another_entry_at_the_index_does_not_count():
+    wire = Wire()
+    term_by_server = {0: 4, 1: 4, 2: 2}
+    wire.lacks_entry = lambda server, index, term, *_: term_by_server.get(server) != term
+    wire.append(2, 2, (0, 0), (2, "a"))
+    wire.accept(wire.append(0, 4, (0, 0), (4, "b"), target=1), 1, 4, answers=71)
+    with breaks(ON_A_MAJORITY, 0, index=1):
+        wire.apply(0, 1, "b")
 
 
 def test_a_number_in_a_reply_is_no_acknowledgement():
@@ -287,7 +317,7 @@ def test_a_number_in_a_reply_is_no_acknowledgement():
         wire.accept(wire.append(0, 4, (1, 1), (2, "b"), target=follower), follower, 4, answers=number)
     wire.holders = {0, 1, 2}
     with breaks(OWN_TERM, 0, index=2):
-        wire.apply(0, 2)
+        wire.apply(0, 2, "b")
 
 
 @nearly_breaks(ON_A_MAJORITY)
@@ -328,7 +358,7 @@ def test_who_applies_what_few_disks_have_is_named():
     wire.accept(wire.append(0, 1, (0, 0), (1, "a"), target=1), 1, 1, answers=71)
     wire.holders = {0, 1}
     with breaks(ON_A_MAJORITY, 0, index=1):
-        wire.apply(0, 1)
+        wire.apply(0, 1, "a")
 
 
 def a_late_answer_about_entries_that_a_newer_leader_has_replaced(wire: Wire) -> None:

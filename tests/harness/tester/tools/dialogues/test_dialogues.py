@@ -108,6 +108,8 @@ def test_a_correct_design_is_not_accused(name, tmp_path):
     assert (search.find(1, 6), search.advice) == (None, {})
     if name == "habits-from-go":  # its empty log has term -1, so dialogues say that they cannot speak with it
         assert search.exchanges == 0
+    elif name == "vote-with-entries":  # dialogues cannot interpret its vote requests, so they never elect it
+        assert (search.messages > 30, search.habits.leads) == (True, False)
     else:
         assert (search.messages > 30, search.habits.leads) == (True, True)
 
