@@ -80,7 +80,7 @@ def test_a_follower_of_three_may_apply_its_leaders_entry_before_it_replies(tmp_p
         ("commit-by-minority", "test_fail_no_agree", "but no majority has acknowledged"),
         ("majority-of-those-that-answer", "test_backup", "but no majority has acknowledged"),
         ("election-commits-the-log", "test_deposed_by_a_loser", "but no majority has acknowledged"),
-        ("older-term-committed", "test_deposed_by_a_loser", "entries of older terms are not committed by counting"),
+        ("older-term-committed", "test_deposed_by_a_loser", "an entry of an older term is committed only together"),
     ],
 )
 def test_a_wrong_commit_is_caught_before_anything_is_saved(tmp_path, mistake, test, verdict):
