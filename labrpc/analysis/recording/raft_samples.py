@@ -1,6 +1,6 @@
 """Samples the fields of a Raft while it runs, without knowing what they mean and without running its code.
 
-A sample is taken before everything that the server sends, saves or applies, and after each step of its host. Which
+A sample is due before everything that the server sends, saves or applies, and after each step of its host. Which
 fields are the role, the term and the log is decided after the run, in `tester.report.state`.
 """
 
@@ -15,7 +15,8 @@ from operator import attrgetter
 from types import MemberDescriptorType
 from typing import Any, NamedTuple
 
-from labrpc.analysis.recording.plain_values import MAPPING, OBJECT, SEQUENCE, PlainValues
+from labrpc.analysis.recording.plain_values import MAPPING, OBJECT, PLAIN, SEQUENCE, PlainValues
+from labrpc.wire.codec import encode
 
 __all__ = ["Anchor", "EntryList", "RaftSampler", "Sample", "Scalar", "role_named"]
 
@@ -108,9 +109,13 @@ class RaftSampler:
         if len(self.samples) < _MOST_SAMPLES:
             _Walk(self._values, sample).visit(raft)
         if self.samples and _are_alike(self.samples[-1], sample):
-            self.samples[-1].is_calm |= is_calm
+            self.keep(is_calm=is_calm)
         else:
             self.samples.append(sample)
+
+    def keep(self, *, is_calm: bool) -> None:
+        """Notes that the last sample still holds."""
+        self.samples[-1].is_calm |= is_calm
 
     def stop(self, at: int, order: int) -> None:
         """Ends the incarnation with an empty sample. A host computes a whole step at once, so it may be past `at`."""
@@ -147,7 +152,8 @@ class RaftSampler:
         is_plain = type(command) in (int, str, bytes)  # comparing any other value could run its `__eq__`
         for name, value in _slots(self._values, entry).items():
             is_equal = value is command or (is_plain and type(value) is type(command) and value == command)
-            if is_equal and name not in ("term", "index"):
+            is_encoded = is_plain and type(value) is bytes and value == encode(command)
+            if (is_equal or is_encoded) and name not in ("term", "index"):
                 return True
         return False
 
@@ -173,27 +179,19 @@ class _Walk:
                 path = f"{prefix}{name}"
                 if type(value) in _SCALARS:
                     fields[path] = value
-                elif issubclass(type(value), enum.Enum):
-                    fields[path] = value._name_
-                else:
-                    fields[path] = f"<{type(value).__name__}>"
-                    if not self._is_record(value):
-                        self._add_list(path, value)
-                    elif id(value) not in queued_ids and prefix.count(".") < _DEEPEST:
+                    continue
+                kind = self._values.kind(value)
+                is_enum = kind == PLAIN and issubclass(type(value), enum.Enum)
+                fields[path] = value._name_ if is_enum else f"<{type(value).__name__}>"
+                if kind == OBJECT or (kind == MAPPING and set(map(type, dict.keys(value))) == {str}):
+                    if id(value) not in queued_ids and prefix.count(".") < _DEEPEST:
                         queued_ids.add(id(value))
                         holders.append((f"{path}.", value))
+                elif kind in (SEQUENCE, MAPPING):
+                    self._add_list(path, value, kind)
 
-    def _is_record(self, value: Any) -> bool:
-        kind = self._values.kind(value)
-        if kind == MAPPING:
-            return set(map(type, dict.keys(value))) == {str}
-        return kind == OBJECT
-
-    def _add_list(self, path: str, value: object) -> None:
+    def _add_list(self, path: str, value: object, kind: int) -> None:
         """Adds `value` if it may be a log: a sequence of entries, or a dict that has them under consecutive keys."""
-        kind = self._values.kind(value)
-        if kind not in (SEQUENCE, MAPPING):
-            return
         contents = self._values.contents(value)
         if not contents:
             self._sample.lists[path] = EntryList()

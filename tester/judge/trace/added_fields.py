@@ -22,6 +22,8 @@ _PAPERS_FIELD = {APPEND: "entries", INSTALL: "data"}
 
 def has_cargo(method: str, request: Record) -> bool:
     papers_field = _PAPERS_FIELD.get(method)
+    if method == INSTALL and papers_field not in request.fields:  # the student has renamed `data`
+        papers_field = next((name for name, value in request.fields.items() if type(value) is bytes), None)
     for name, value in request.fields.items():
         if type(value) is not int and name != papers_field and _may_be_cargo(value):
             return True

@@ -122,8 +122,6 @@ class _WholeLog:
     def __init__(self) -> None:
         self.terms = [0]
         """The term at each index; 0 where no message has shown it."""
-        self.edits: list[tuple[int, list[int], int]] = []
-        """The changes that no listener has consumed yet; see `LogEdit`."""
         self.appends_seen: set[tuple[int, int, int]] = set()
         """(term, first index, last index) of the appends since the last change. Leaders repeat most of them."""
         self.durable = 0
@@ -198,7 +196,6 @@ class _WholeLog:
         self.appends_seen.clear()
         self.durable = min(self.durable, first - 1)
         self._saves = {number: min(last, first - 1) for number, last in self._saves.items()}
-        self.edits.append((first, terms, self._snapshot_index))
 
 
 class KnownLogs:

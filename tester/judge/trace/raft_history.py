@@ -3,13 +3,13 @@
 from __future__ import annotations
 
 from tester.judge.trace.raft_trace import RaftTrace, TraceListener
-from tester.judge.trace.run_elements import LogEdit, Message, Progress, RoleSpan, RunTrace
+from tester.judge.trace.run_elements import Message, Progress, RoleSpan, RunTrace
 
 __all__ = ["RaftHistory"]
 
 
 class RaftHistory(TraceListener):
-    """Adds the roles, progress and logs of one group to `run_trace`. `Reader` sets the end times of the roles."""
+    """Adds the roles and the progress of one group to `run_trace`. `Reader` sets the end times of the roles."""
 
     def __init__(self, run_trace: RunTrace, group: str) -> None:
         self._run_trace, self._prefix = run_trace, group and f"{group}."
@@ -43,8 +43,6 @@ class RaftHistory(TraceListener):
         if state.received_term <= max(state.sent_term, 0) or not state.is_up:
             del spans[:-1]
         spans[-1].last_append = state.led.last_sent_at
-        while log.edits:
-            run_trace.log_edits.append(LogEdit(at, host, *log.edits.pop(0)))
         indices = max(len(log.terms) - 1, state.applied_index), log.terms[-1], state.commit_index, state.applied_index
         if indices != self._indices.get(server):
             self._indices[server] = indices

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from bisect import bisect_right
 from collections import defaultdict
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
 from functools import cached_property
 from itertools import accumulate, pairwise
@@ -17,7 +17,7 @@ from typing import Any, NamedTuple
 from tester.judge.trace.raft_exchanges import Append, Vote, exchange_of
 from tester.judge.trace.run_elements import Call, Message, Note, RoleSpan, RunTrace
 
-__all__ = ["Incarnation", "MessageArrival", "RaftRun"]
+__all__ = ["ClaimedEntry", "Incarnation", "MessageArrival", "RaftRun"]
 
 
 @dataclass(frozen=True, slots=True)
@@ -38,6 +38,15 @@ class MessageArrival(NamedTuple):
     order: int
     at: int
     message: Message
+
+
+class ClaimedEntry(NamedTuple):
+    """At `at` ns, `server` has sent or acknowledged an entry of `term` at `log_index`, or returned it from `start`."""
+
+    at: int
+    server: str
+    log_index: int
+    term: int
 
 
 class RaftRun:
@@ -95,6 +104,29 @@ class RaftRun:
     @cached_property
     def votes(self) -> list[Vote]:
         return [vote for vote in self._exchanges if isinstance(vote, Vote)]
+
+    @cached_property
+    def claimed_entries(self) -> list[ClaimedEntry]:
+        """The entries that servers have claimed to have, without those that repeat the last claim for their index."""
+        claims: list[tuple[int, str, Iterable[tuple[int, int]]]] = []
+        for append in self.appends:
+            claims.append((append.message.sent, append.message.source, append.terms))
+            if append.accepted and append.reply is not None:
+                claims.append((append.reply.sent, append.reply.source, append.terms))
+        claims += ((call.end or 0, call.host, [(index, term)]) for call, index, term in self.starts)
+        entries = []
+        term_by_place: dict[tuple[str, int], int] = {}
+        for at, server, terms in sorted(claims, key=lambda claim: claim[0]):
+            for index, term in terms:
+                if term_by_place.get((server, index)) != term and index > 0 and term > 0:
+                    term_by_place[server, index] = term
+                    entries.append(ClaimedEntry(at, server, index, term))
+        return entries
+
+    def claimed_terms(self, server: str, at: int) -> dict[int, int]:
+        """Returns, for each index, the term of the entry that `server` had last claimed there by `at` ns."""
+        own_entries = (entry for entry in self.claimed_entries if entry.server == server and entry.at <= at)
+        return {entry.log_index: entry.term for entry in own_entries}
 
     def appends_to(self, server: str) -> list[Append]:
         return [append for append in self.appends if append.message.target == server]

@@ -24,7 +24,6 @@ __all__ = [
     "Call",
     "Holding",
     "Interval",
-    "LogEdit",
     "Message",
     "Note",
     "Progress",
@@ -126,20 +125,6 @@ class Progress:
     commit_index: int
     applied_index: int
     order: int = 0
-
-
-@dataclass(slots=True)
-class LogEdit:
-    """A change to the log of server `lane` at time `at`: from index `first` on, the log now has these `terms`.
-
-    They are the terms that the server has sent or acknowledged. Its snapshot reaches at most up to `snapshot_index`.
-    """
-
-    at: int
-    lane: str
-    first: int
-    terms: list[int]
-    snapshot_index: int
 
 
 @dataclass(slots=True)
@@ -278,24 +263,12 @@ class RunTrace:
     """The time span that was cut out of a shortened journal, if any. Its `detail` describes the cut in a sentence."""
     services: set[str] = field(default_factory=set)
     holdings: list[Holding] = field(default_factory=list)
-    log_edits: list[LogEdit] = field(default_factory=list)
-    """All changes to the servers' logs, including those made by events that are left out."""
     states: list[ServerState] = field(default_factory=list)
     """What the servers' own objects held, if the run was recorded; see `tester.report.state`.
 
-    Only these may be shown as a server's state. `roles`, `progress` and `log_edits` assume that its code is correct.
+    Only these may be shown as a server's state. `roles` and `progress` assume that its code is correct.
     """
     restarted_copies: list[ServerState] = field(default_factory=list)
-
-    def logs_at(self, at: int) -> dict[str, tuple[list[int], int]]:
-        """Returns each server's log at `at` ns, as (the term at each index from 0, the snapshot's last index)."""
-        logs: dict[str, tuple[list[int], int]] = {}
-        for edit in self.log_edits:
-            if edit.at <= at:
-                terms = logs.get(edit.lane, ([0], 0))[0]
-                terms[edit.first :] = edit.terms
-                logs[edit.lane] = terms, edit.snapshot_index
-        return logs
 
     @property
     def has_raft(self) -> bool:

@@ -219,10 +219,8 @@ def _conflicting_term(run: JudgedRun, append: Append, index: int) -> int:
     message, leaders_term = append.message, dict(append.terms).get(index)
     if leaders_term is None or index < append.first or not message.arrivals:
         return 0
-    had, _ = run.trace.logs_at(message.arrivals[0] - 1).get(message.target, ([0], 0))
-    if index >= len(had) or had[index] == leaders_term:
-        return 0
-    return had[index]
+    old_term = run.claimed_terms(message.target, message.arrivals[0] - 1).get(index, 0)
+    return 0 if old_term == leaders_term else old_term
 
 
 @explains(KEEPS_ITS_LOG)

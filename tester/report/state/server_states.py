@@ -18,7 +18,9 @@ def add_recording(trace: RunTrace, recording: Recording | None) -> None:
     """Adds to `trace` what only a recording knows: the servers' states, and the replies that nobody read."""
     if recording is None:
         return
-    trace.states = [state for state in recording.states if state.at <= trace.end]
+    # If nothing could be read, the run is shown by its messages, as one without a recording is.
+    if any(state.role or state.term is not None or state.log for state in recording.states):
+        trace.states = [state for state in recording.states if state.at <= trace.end]
     trace.restarted_copies = recording.restarted_copies
     abandoned_requests = set(recording.abandoned_requests)
     for message in trace.messages.values():

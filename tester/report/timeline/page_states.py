@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from bisect import bisect_right
 from collections import defaultdict
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterator, Sequence
 from itertools import groupby
 from typing import NamedTuple
 
@@ -95,23 +95,7 @@ def _observed_logs(trace: RunTrace) -> Iterator[LogChange]:
             yield LogChange(state.at, server, state.log if is_drawn else None, state.commit)
 
 
-class _Claim(NamedTuple):
-    at: int
-    server: str
-    entries: Iterable[tuple[int, int]]
-
-
 def _logs_by_messages(trace: RunTrace) -> Iterator[LogChange]:
-    run = RaftRun(trace)
-    claims = [_Claim(call.end or 0, call.host, [(index, term)]) for call, index, term in run.starts]
-    for append in run.appends:
-        claims.append(_Claim(append.message.sent, append.message.source, append.terms))
-        if append.accepted and append.reply is not None:
-            claims.append(_Claim(append.reply.sent, append.reply.source, append.terms))
-    terms_by_server: dict[str, dict[int, int]] = defaultdict(dict)
-    for at, server, entries in sorted(claims, key=lambda claim: claim.at):
-        term_by_index = terms_by_server[server]
-        for index, term in entries:
-            if term_by_index.get(index) != term and term > 0 and 0 < index <= _HIGHEST_INDEX:
-                term_by_index[index] = term
-                yield LogChange(at, server, Log(index, ((term, 1),)))
+    for entry in RaftRun(trace).claimed_entries:
+        if entry.log_index <= _HIGHEST_INDEX:
+            yield LogChange(entry.at, entry.server, Log(entry.log_index, ((entry.term, 1),)))

@@ -6,8 +6,7 @@ sent or acknowledged, which it need not have. A server may get further rows, for
 
 from __future__ import annotations
 
-from collections import defaultdict
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from itertools import groupby, pairwise
 from typing import NamedTuple
 
@@ -155,32 +154,11 @@ def _replaced_log(scene: Scene, server: str) -> Iterator[LogRow]:
 
 def rows_by_messages(scene: Scene) -> list[LogRow]:
     """Returns, for each server and index, the entry that it last sent, acknowledged or announced from `start`."""
-    terms_by_server: dict[str, dict[int, int]] = defaultdict(dict)
-    for claim in sorted(_claims(scene), key=lambda claim: claim.at):
-        if claim.at <= scene.moment:
-            entries = ((index, term) for index, term in claim.entries if index > 0 and term > 0)
-            terms_by_server[claim.server].update(entries)
-    return [
-        LogRow(server, terms_by_server[server], note=_note(scene, server), is_accused=server == _accused(scene))
-        for server in scene.cast
-    ]
-
-
-class _Claim(NamedTuple):
-    """At `at` ns, `server` has claimed to have `entries`, each of which is (index, term)."""
-
-    at: int
-    server: str
-    entries: Iterable[tuple[int, int]]
-
-
-def _claims(scene: Scene) -> Iterator[_Claim]:
-    for append in scene.appends:
-        yield _Claim(append.message.sent, append.message.source, append.terms)
-        if append.accepted and append.reply is not None:
-            yield _Claim(append.reply.sent, append.reply.source, append.terms)
-    for call, index, term in scene.starts:
-        yield _Claim(call.end or 0, call.host, [(index, term)])
+    rows = []
+    for server in scene.cast:
+        terms = scene.claimed_terms(server, scene.moment)
+        rows.append(LogRow(server, terms, note=_note(scene, server), is_accused=server == _accused(scene)))
+    return rows
 
 
 # ------------------------------------------------------------------ notes

@@ -7,6 +7,8 @@ import pytest
 from labrpc.wire.codec import Record
 from tester.judge.commitment import ON_A_MAJORITY, Commitment
 from tester.judge.following import CONSISTENCY_CHECK, Following
+from tester.judge.trace.added_fields import has_cargo
+from tester.judge.trace.raft_exchanges import INSTALL
 from tests.harness.tester.judge.listing_wire import ListingWire
 from tests.harness.tester.judge.log_wire import LogWire
 
@@ -91,3 +93,9 @@ def test_cargo_may_repair_a_conflicting_log(method, added, broken):
     wire.reply(old_request, term=1, success=True)
     wire.takes(1, 0, 3, (1, 2), 3)
     assert wire.broken == broken
+
+
+def test_a_snapshot_under_another_name_is_no_cargo():
+    renamed = {"last_included_index": 7, "snapshot": b"state"}
+    assert not has_cargo(INSTALL, Record("Args", renamed))
+    assert has_cargo(INSTALL, Record("Args", renamed | {"log": b"encoded"}))

@@ -41,8 +41,11 @@ class Wire(LogWire):
         return " ".join(f"{it.role}{it.shown_term}" for it in read(self.journal).roles if it.lane == server)
 
     def log(self, server: str) -> list[int]:
-        trace = read(self.journal)
-        terms = trace.logs_at(self.now)[server][0][1:]
+        reader = Reader()
+        for event in self.journal:
+            reader.take(event)
+        trace = reader.finish()
+        terms = reader.trace_of(server).logs.whole[server].terms[1:]
         assert [each.last_index for each in trace.progress if each.lane == server][-1] == len(terms)
         return terms
 

@@ -72,7 +72,8 @@ def original(tmp_path_factory):
 
 @pytest.mark.exhaustive(but=["go-shaped", "one-thread"])
 @pytest.mark.parametrize(
-    "design", ["go-shaped", "one-thread", "actor", "async", "many-locks", "pre-vote", "pure-step", "batching"]
+    "design",
+    ["go-shaped", "one-thread", "actor", "async", "many-locks", "pre-vote", "pure-step", "batching", "thread-a-peer"],
 )
 def test_correct_servers_end_with_the_state_that_their_leader_has_sent(design, tmp_path):
     trace, _ = observed(tmp_path, design)

@@ -509,7 +509,7 @@ DRAWN = """async () => {
     const drawing = CanvasRenderingContext2D.prototype;
     const calls = [];
     const kept = new Map();
-    for (const name of ["fillRect", "strokeRect", "fillText", "moveTo", "moveTo", "arc", "stroke", "fill"]) {
+    for (const name of ["fillRect", "strokeRect", "fillText", "moveTo", "lineTo", "arc", "stroke", "fill"]) {
         const draw = drawing[name];
         kept.set(name, draw);
         drawing[name] = function (...where) { calls.push([name, ...where]); return draw.apply(this, where); };

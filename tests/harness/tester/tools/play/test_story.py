@@ -37,8 +37,8 @@ def play():
 
 def logs(session):
     trace = session.reader.so_far(session.now)
-    found = trace.logs_at(session.now)
-    return ["".join(map(str, found.get(name, [[0]])[0][1:])) for name in trace.servers]
+    found = session.reader.trace_of("0").logs.whole
+    return ["".join(map(str, found[name].terms[1:])) for name in trace.servers]
 
 
 def roles(session):
