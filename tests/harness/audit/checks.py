@@ -10,31 +10,32 @@ from enum import Enum
 class Check(Enum):
     """Something that must be true of a report."""
 
-    # inferences.py, against the journal
-    TERM_BY_MESSAGES = "a server has sent or received the term that is shown for it"
-    ROLE_BY_MESSAGES = "a server has acted in the role that is shown for it"
-    TOLD_OF_A_TERM = "a leader that is said to be told of a newer term has received that term"
-    APPLIED_BY_MESSAGES = "the applied index is the highest one that the server has applied"
-    COMMIT_BY_MESSAGES = "a server has applied, announced or been told its commit index"
-    LAST_INDEX_BY_MESSAGES = "a server has shown that its log reaches its last index"
-    SNAPSHOT_BY_MESSAGES = "a server has saved, sent or accepted a snapshot of its compacted entries"
-    ENTRIES_BY_MESSAGES = "a message has shown each entry of a log"
+    # state_checks.py
+    DESIGN_IS_READ = "state: the audit can read the servers whose state the report shows"
+    CHART = "state: a server had each state that the page's chart shows, at that time"
+    HEADING = "state: a server had the role and the term in the heading of its lane"
+    LANE_SHAPE = "state: a host had the role, or was paused or down, as its lane shows in each row"
+    NO_GUESSED_ROLE = "state: without a recording, no lane shows a role or a term"
+    ROLE_ROW = "state: a server got the role, term or commit index of a row at that time"
+    LOG_ROW = "state: a server had the log that a row describes"
+    ROW_OF_A_MESSAGE = "state: a server sent, received or returned the term or index of a row at that time"
 
-    # inferences.py and finding_checks.py, against the recorded fields
-    STARTS_AN_ELECTION = "a server that is said to start an election was a candidate in that term"
-    LEADS = "a server that is said to lead a term was its leader"
-    STEPS_DOWN = "a server that is said to step down was no longer the leader"
-    COMMITS = "a leader that is said to commit an index had committed it"
-    HAS_NOT_COMMITTED = "a leader that is said not to have committed an index had a lower commit index"
-    OWN_COMMIT_INDEX = "the commit index that a finding quotes is the recorded one"
+    # picture_checks.py
+    PICTURE_TITLE = "picture: the title has the time of the failure, and promises real logs only with a recording"
+    BOXES = "picture: a server had exactly the entries of its row"
+    COMMIT_MARK = "picture: a server had the commit index of its row"
+    EARLIER_LOG = "picture: a server had its earlier log until the time in the note"
+    RESTARTED_COPY = "picture: a copy that was started from the server's disk had that state"
+    SENT_ENTRIES = "picture: a server has sent or acknowledged exactly the entries of its row"
+    PICTURE_NOTE = "picture: a note's role, term and vote are true, and so are its applied and acknowledged indices"
 
-    # inferences.py, against the recorded fields of a correct design
-    TERM_BY_FIELDS = "a correct server had the term that is shown for it"
-    TERM_AT_A_START = "a correct server restored the term that is shown after its restart"
-    ROLE_BY_FIELDS = "a correct server that is shown as the leader had that role"
-    VOTE_BY_FIELDS = "a correct server had the vote that it granted"
-    COMMIT_BY_FIELDS = "a correct server had committed what it applied or announced"
-    ENTRIES_BY_FIELDS = "a correct server had the entries that are shown in its log"
+    # finding_checks.py
+    OWN_COMMIT_INDEX = "sentence: a server had the commit index that is quoted"
+    HAS_NOT_COMMITTED = "sentence: a leader that is said not to have committed an index had a lower commit index"
+    OWN_LOG_LENGTH = "sentence: a server had that many log entries"
+    PRESENT_ROLE = "sentence: a server had that role at the end of the run"
+    LEADER_OF_A_TERM = "sentence: a server that is called the leader of a term had that role in that term"
+    NO_CANDIDACY = "sentence: a server that is said not to have run for a term was no candidate in it"
 
     # calls.py
     HANDLED_MESSAGE = "the message that a call is said to handle had arrived"
@@ -43,14 +44,13 @@ class Check(Enum):
     # story_checks.py
     STORY_IN_ORDER = "story: the events are in the order of time, each host has a lane, and one event is the failure"
     ARROW_ENDS = "story: an arrow is a message between those hosts, sent or delivered at that time"
-    ARROW_FATE = "story: a message that is drawn as lost never arrived, and a late one took long or was a copy"
+    ARROW_FATE = "story: an arrow has a head if its message arrived and was awaited, and otherwise the true reason"
     ARROW_LABEL = "story: the label of a Raft message agrees with its fields"
     NOTE_HAPPENED = "story: a note is an event of that kind on that host, at that time"
     FAULT_HAPPENED = "story: a fault is an event of the test, at that time"
-    ROLE_WAS_SHOWN = "story: a server's messages have shown the role and term of its note"
     CHANGE_WAS_RECORDED = "story: the recording has that write on that host, at that time"
     CALL_OF_AN_EVENT = "story: a numbered event involves the host of that call"
-    FOLD_IS_TRUE = "story: a fold has that length, and hides only what it says"
+    FOLD_IS_TRUE = "story: a fold has that length, and hides exactly the requests that it counts"
     REPEAT_IS_TRUE = "story: the journal has at least that many attempts, or that silence"
 
     # named_events.py
@@ -85,6 +85,8 @@ class Audit:
 
     looks: Counter[Check] = field(default_factory=Counter)
     problems: list[tuple[Check, str]] = field(default_factory=list)
+    shown: Counter[str] = field(default_factory=Counter)
+    """Counts pictures and lanes, because a report that shows nothing would pass every check."""
 
     def add(self, check: Check, holds: bool, subject: object) -> None:
         """Records that `check` has examined `subject`."""

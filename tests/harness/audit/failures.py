@@ -5,18 +5,21 @@ from __future__ import annotations
 import contextlib
 import random
 from collections.abc import Iterator
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from functools import cached_property
 from pathlib import Path
 from typing import Any
 
 from benchmarks.mutant_reports import catches
 from tester.clusters.run import Options, Run
-from tester.engine.attempt import attempt
+from tester.engine.attempt import Attempt, attempt
 from tester.engine.graded import GradedTest, graded_test
+from tester.engine.risks import assess_risk
 from tester.report.failures.evidence import Evidence
 from tester.report.failures.report import Report
-from tester.report.failures.second_run import second_run
+from tester.report.failures.second_run import SecondRun, second_run
+from tests.harness.audit.deeds import Deeds
+from tests.harness.audit.witness import Witness, watching
 from tests.harness.conftest import ROOT
 
 CATCHES = catches(ROOT)
@@ -29,23 +32,48 @@ class Failure:
 
     evidence: Evidence
     report: Report
+    witness: Witness = field(default_factory=Witness)
 
     @cached_property
     def events(self) -> list[Any]:
         """The events of the journal. Event number n is at index n - 1."""
         return list(self.evidence.journal)
 
+    @cached_property
+    def deeds(self) -> Deeds:
+        return Deeds(self.events)
+
+
+def _reported(made: Attempt, test: str, second: SecondRun, witness: Witness) -> Failure:
+    evidence = Evidence(made.run, made.error, test, f"pytest {test} --seed {made.run.seed}", recorder=second.recorder)
+    report = Report.of(evidence, symptoms=second.symptoms, races=second.races, checks_history=False)
+    return Failure(evidence, report, witness)
+
 
 @contextlib.contextmanager
 def failure_of(solution: Path, test: str, seed: int) -> Iterator[Failure | None]:
-    """Runs `test` on `solution` as pytest does. Yields None if it passes."""
+    """Runs `test` on `solution` and reports the first violation, even if it is a risk. Yields None for a pass."""
     with attempt(graded_test(test), Run(seed, Options(solution=solution))) as made:
         if made.error is None or not made.run.clusters:
             yield None
             return
-        second = second_run(made)
-        evidence = Evidence(made.run, made.error, test, f"pytest {test} --seed {seed}", recorder=second.recorder)
-        yield Failure(evidence, Report.of(evidence, symptoms=second.symptoms, races=second.races, checks_history=False))
+        yield _reported(made, test, second_run(made), Witness())
+
+
+@contextlib.contextmanager
+def witnessed_failures(solution: Path, test: str, seed: int) -> Iterator[list[Failure]]:
+    """Runs `test` as pytest does. Yields its failure with a recording and without one, or [] if it passes."""
+    with contextlib.ExitStack() as stack:
+        with watching() as witness_of:
+            made = stack.enter_context(attempt(graded_test(test), Run(seed, Options(solution=solution))))
+            assess_risk(made)
+        if made.error is None or not made.run.clusters:
+            yield []
+            return
+        witness = witness_of(made.run.clusters[-1])
+        recorded_run = second_run(made)
+        assert not recorded_run.omissions, recorded_run.omissions  # the witness must not have changed the first run
+        yield [_reported(made, test, second, witness) for second in (recorded_run, SecondRun())]
 
 
 @contextlib.contextmanager

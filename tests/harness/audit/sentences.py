@@ -1,20 +1,19 @@
 """Checks a few sentences of reports against the events that they name.
 
-Such a check finds its sentence by a pattern, and asserts what the sentence claims. It reads the journal, and not the
-trace from which the sentence was made. A sentence that matches no pattern is not checked. Each pattern is therefore
-tested on a sentence that raftlab really writes, so that a change of the wording makes a test fail.
+Such a check finds its sentence by a pattern, and asserts what the sentence claims. It reads the journal or the
+witness, and not the trace from which the sentence was made. A sentence that matches no pattern is not checked. Most
+patterns are therefore tested on a sentence that raftlab really writes, so that a new wording makes a test fail.
 """
 
 from __future__ import annotations
 
-import math
 import re
 from collections.abc import Callable
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import Any, NamedTuple
 
-from labrpc.analysis.recording.recording import Recording
 from tests.harness.audit.checks import Audit, Check
+from tests.harness.audit.witness import Witness
 
 
 @dataclass(frozen=True)
@@ -24,9 +23,8 @@ class Sentence:
     text: str
     events: tuple[int, ...]
     journal: list[Any]
-    recording: Recording | None = None
-    end_ns: float = math.inf
-    """When the run ended. The recording may continue after that."""
+    witness: Witness = field(default_factory=Witness)
+    end_ns: int = 0
 
     def event(self, number: int) -> Any:
         return self.journal[number - 1]

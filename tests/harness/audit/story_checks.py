@@ -3,17 +3,19 @@
 from __future__ import annotations
 
 import re
-from collections import defaultdict
+from collections import Counter, defaultdict
 from typing import Any
 
 from labrpc.base.host_names import host_title
 from labrpc.wire import journal
 from tester.report.story.events import ARROWS, Kind, Story, StoryEvent
 from tests.harness.audit.checks import Audit, Check
+from tests.harness.audit.deeds import fields_of, is_refusal
 from tests.harness.audit.failures import Failure
-from tests.harness.audit.raw_journal import decoded, is_rounded
+from tests.harness.audit.journal_facts import APPEND, INSTALL, VOTE
+from tests.harness.audit.raw_journal import is_rounded
+from tests.harness.audit.state_checks import LOG_ROW
 
-_LATE_NS = 50_000_000
 _NOTES = {
     r"applies .*": journal.Applied,
     r"(installs|loads|applies|gives) .*snapshot.*": journal.Applied,
@@ -25,8 +27,7 @@ _NOTES = {
 """The words of a note -> the event that it must be."""
 _FAULTS = {"crashes": journal.Stopped, "is shut down": journal.Stopped, "restarts": journal.Booted}
 _FAULTED = {"disconnected": "disconnect", "paused": "pause", "resumed": "resume", "a thread may be held": "hold"}
-_ROLE = re.compile(r"(?:acts as )?(leader|candidate|asks for votes|follower|receives),? term (\d+)")
-_METHODS = {"leader": ("append_entries", "install_snapshot"), "candidate": ("request_vote",)}
+_NOUNS = {VOTE: "vote request", APPEND: "append", INSTALL: "snapshot"}
 
 
 def examine(story: Story, failure: Failure, audit: Audit) -> None:
@@ -44,7 +45,7 @@ def examine(story: Story, failure: Failure, audit: Audit) -> None:
             run.examine_arrow(event, audit)
         elif event.kind == Kind.FOLD:
             audit.add(Check.FOLD_IS_TRUE, run.has_fold(event, *story.events[place - 1 : place + 2 : 2], story), event)
-        else:
+        elif event.kind != Kind.ROLE and not LOG_ROW.fullmatch(event.text):  # state_checks.py has those
             check, holds = run.judge(event)
             audit.add(check, holds, event)
 
@@ -72,31 +73,34 @@ class _Run:
         audit.add(Check.ARROW_ENDS, sent is not None and (sent.source, sent.target) == event.hosts, event)
         if sent is None:
             return
-        arrivals = self._arrivals[sent.message]
-        if event.kind == Kind.LATE:
-            said = re.search(r"(sent at|copy from) ([\d.]+) s", event.text)
-            is_slow = event.at - sent.at > _LATE_NS or self._is_outdated(sent, event.at)
-            is_late = len(arrivals) > 1 if said[1] == "copy from" else is_slow
-            audit.add(Check.ARROW_FATE, is_late and is_rounded(sent.at / 1e9, said[2]), event)
-        else:
-            is_dropped = any(type(each) is journal.Dropped and each.message == sent.message for each in self._events)
-            audit.add(Check.ARROW_FATE, (event.kind == Kind.LOST) == (is_dropped and not arrivals), event)
-        if sent.method in ("Raft.request_vote", "Raft.append_entries", "Raft.install_snapshot"):
-            asked = _fields(self._sent.get(sent.reply_to))
-            audit.add(Check.ARROW_LABEL, _is_true_label(event.text, _fields(sent), asked), event)
+        audit.add(Check.ARROW_FATE, self._has_fate(event, sent), event)
+        if sent.method in (VOTE, APPEND, INSTALL):
+            asked = fields_of(self._sent.get(sent.reply_to))
+            audit.add(Check.ARROW_LABEL, _is_true_label(event.text, fields_of(sent), asked), event)
 
-    def _is_outdated(self, reply: Any, at: int) -> bool:
-        """Whether the receiver of `reply` has sent, or been sent, a newer term by the time `at`."""
-        own = (sent for sent in self._sent.values() if sent.at <= at and reply.target in (sent.source, sent.target))
-        term = _fields(reply).get("term", 0)
-        return bool(reply.reply_to and term) and any(_fields(sent).get("term", 0) > term for sent in own)
+    def _has_fate(self, arrow: StoryEvent, sent: Any) -> bool:
+        report, arrivals = self._failure.report, self._arrivals[sent.message]
+        is_unread = bool(arrivals) and self._failure.witness.is_unread(sent.message)
+        if "(call timed out)" in arrow.text:
+            return arrow.kind == Kind.LOST and is_unread
+        if arrow.kind == Kind.LOST:
+            is_dropped = any(type(each) is journal.Dropped and each.message == sent.message for each in self._events)
+            return is_dropped and not arrivals
+        if arrow.kind == Kind.SENT:
+            failed_at = max(event.at for event in report.story.events if event.is_failure)
+            return all(at >= failed_at for at in arrivals)
+        if is_unread and report.recording:  # without a recording, a head only says that the reply reached the host
+            return False
+        if arrow.kind == Kind.LATE:
+            said = re.search(r"(sent at|copy from) ([\d.]+) s", arrow.text)
+            fitting_arrivals = arrivals[1:] if said[1] == "copy from" else arrivals[:1]
+            return arrow.at in fitting_arrivals and is_rounded(sent.at / 1e9, said[2])
+        return bool(arrivals)
 
     # -------------------------------------------------------------- everything else
 
     def judge(self, event: StoryEvent) -> tuple[Check, bool]:
         match event.kind:
-            case Kind.ROLE:
-                return Check.ROLE_WAS_SHOWN, self._has_role(event)
             case Kind.CHANGE:
                 return Check.CHANGE_WAS_RECORDED, self._has_change(event)
             case Kind.FAULT:
@@ -119,7 +123,7 @@ class _Run:
         if getattr(raw, "host", None) != event.host:
             return False
         if index := re.match(r"applies (?:\d+–)?(\d+)", event.text):
-            return type(raw) is journal.Applied and _fields(raw).get("command_index") == int(index[1])
+            return type(raw) is journal.Applied and fields_of(raw).get("command_index") == int(index[1])
         return type(raw) in (kinds or (journal.Reported, journal.Printed, journal.Annotated))
 
     @property
@@ -149,22 +153,6 @@ class _Run:
             return (raw.kind, raw.detail) == ("partition", event.text.removeprefix("partition "))
         return not event.host or raw.detail.split()[:1] in ([], [event.host])
 
-    def _has_role(self, event: StoryEvent) -> bool:
-        found = _ROLE.fullmatch(event.text)
-        if found is None:
-            return False
-        role, term = {"asks for votes": "candidate"}.get(found[1], found[1]), int(found[2])
-        with_term = [sent for sent in self._sent.values() if sent.at <= event.at and _fields(sent).get("term") == term]
-        if role not in _METHODS:
-            return any(event.host in (sent.source, sent.target) for sent in with_term) or self._has_said(event, term)
-        own = (sent.method.rpartition(".")[2] for sent in with_term if sent.source == event.host and not sent.reply_to)
-        return any(method in _METHODS[role] for method in own) or (role == "leader" and self._has_said(event, term))
-
-    def _has_said(self, event: StoryEvent, term: int) -> bool:
-        """Whether the event is a result of `get_state` or `start` that has this term."""
-        raw = self._raw(event)
-        return type(raw) is journal.Returned and raw.host == event.host and term in (decoded(raw) or ())
-
     def _has_change(self, event: StoryEvent) -> bool:
         changes = self._failure.evidence.recording.changes
         for change in (
@@ -183,14 +171,9 @@ class _Run:
         length, _, filling = fold.text.partition(" s ")
         told = {self._events[event.order - 1].message for event in story.events if event.kind in ARROWS}
         hidden = [sent for sent in self._requests if before.at < sent.at < after.at and sent.message not in told]
-        claims = {
-            "later": True,
-            "without new requests": not hidden,
-            "of heartbeats": bool(hidden) and all(_fields(sent).get("entries") == [] for sent in hidden),
-            "with other elections": any(sent.method == "Raft.request_vote" for sent in hidden),
-            "of other requests": bool(hidden),
-        }
-        return is_rounded((after.at - before.at) / 1e9, length) and claims[filling]
+        phrases = re.findall(r"(\d+) (heartbeat|append|snapshot|vote request|other request)", filling.replace(",", ""))
+        is_counted = {noun: int(count) for count, noun in phrases} == Counter(map(_noun_for, hidden))
+        return is_rounded((after.at - before.at) / 1e9, length) and (filling == "later" or is_counted)
 
     def _has_repeat(self, text: str) -> bool:
         at = re.search(r"(?:from|after|since) ([\d.]+) s", text)
@@ -203,10 +186,10 @@ class _Run:
             return sum(host_title(sent.target) == found[1] for sent in arrived) >= int(found[2])
         if " sends " in text:
             return not self._requests_in(text, since + 1_000_000)
-        votes = [sent for sent in self._requests if sent.method == "Raft.request_vote"]
-        if count := re.match(r"elections in (\d+) terms", text):
-            return len({_fields(sent)["term"] for sent in votes if sent.at > since - 1_000_000}) >= int(count[1])
-        return not any(sent.at > since + 1_000_000 and not _fields(sent).get("pre_vote") for sent in votes)
+        votes = [sent for sent in self._requests if sent.method == VOTE]
+        if count := re.match(r"vote requests in (\d+) terms", text):
+            return len({fields_of(sent)["term"] for sent in votes if sent.at > since - 1_000_000}) >= int(count[1])
+        return not any(sent.at > since + 1_000_000 and not fields_of(sent).get("pre_vote") for sent in votes)
 
     def _requests_in(self, text: str, since: int) -> list[Any]:
         """Returns the requests after `since` between the hosts that `text` names."""
@@ -221,26 +204,31 @@ def _kind_of_arrow(event: StoryEvent) -> type:
     return journal.Delivered if event.kind == Kind.LATE else journal.Sent
 
 
-def _fields(event: Any) -> dict[str, Any]:
-    return getattr(decoded(event), "fields", {}) if event is not None else {}
+def _noun_for(request: Any) -> str:
+    if request.method == APPEND and not fields_of(request).get("entries"):
+        return "heartbeat"
+    return _NOUNS.get(request.method, "other request")
 
 
 def _is_true_label(text: str, fields: dict[str, Any], asked: dict[str, Any]) -> bool:
     """Whether everything that the label of a Raft message states agrees with the message's `fields`."""
+    for name, value in re.findall(r", (\w+)[ =](-?\d+|True|False|None)(?=,| |$)", text):  # a student's own fields
+        if name != "term" and name in fields and str(fields[name]) != value:
+            return False
     previous, entries = fields.get("prev_log_index", 0), fields.get("entries") or ()
     statements = {
         r"^yes": lambda: fields.get("vote_granted") is True,
         r"^no\b": lambda: fields.get("vote_granted") is not True,
-        r"^ok": lambda: fields.get("success", fields.get("term") == asked.get("term")) is True,
-        r"^refused": lambda: fields.get("success", fields.get("term") == asked.get("term")) is not True,
+        r"^ok": lambda: fields.get("success", not is_refusal(fields, asked)),
+        r"^refused": lambda: is_refusal(fields, asked),
         r"^heartbeat": lambda: not entries,
         r"^append (\d+)": lambda first: first == previous + 1,
         r"^append (?:\d+–)?(\d+)": lambda last: last == previous + len(entries),
         r"^snapshot up to (\d+)": lambda index: index == fields.get("last_included_index"),
         r"[?,] term (\d+)": lambda term: term in (fields.get("term"), text.startswith("yes") and asked.get("term")),
-        r"prev (\d+)": lambda index: index == previous,
-        r"prev \d+ \(term (\d+)": lambda term: term == fields.get("prev_log_term"),
-        r"commit (\d+)": lambda index: index == fields.get("leader_commit"),
+        r", prev (\d+)": lambda index: index == previous,
+        r", prev \d+ \(term (\d+)": lambda term: term == fields.get("prev_log_term"),
+        r", commit (\d+)": lambda index: index == fields.get("leader_commit"),
         r"log ends at (\d+)": lambda index: index == fields.get("last_log_index"),
         r"log ends at \d+ \(term (\d+)": lambda term: term == fields.get("last_log_term"),
     }

@@ -1,4 +1,4 @@
-"""The reports of a seeded sample of mutants pass the audit's checks. `make audit` examines all listed mutants."""
+"""The reports of a fixed sample of mutants pass the audit's checks. `make audit` examines all listed mutants."""
 
 from __future__ import annotations
 
@@ -8,11 +8,43 @@ from functools import partial
 import pytest
 
 from benchmarks.mutant_reports import catches
+from tester.instructor import mutants
 from tests.harness.audit import whole_report
-from tests.harness.audit.__main__ import show
+from tests.harness.audit.__main__ import _piece, show
 from tests.harness.audit.checks import Audit, Check
-from tests.harness.audit.failures import sample
 from tests.harness.audit.whole_report import audit_mutant
+from tests.harness.conftest import ROOT
+
+OF_EACH_PART = [
+    "reports-counted",
+    "majority-of-an-even-cluster",
+    "commit-needs-all",
+    "saves-entries-when-they-are-committed",
+    "joined-snapshot-not-handed-on",
+    "never-maybe",
+    "future-found-by-its-index",
+    "lease-without-a-promise",
+    "restore-keeps-what-it-has",
+    "every-group-starts-with-all-shards",
+    "movers-delete-after-the-publication",
+    "one-key-compared-by-number",
+    "empty-value-not-written",
+    "decision-forgotten-at-finish",
+]
+
+OF_OTHER_DESIGNS = [
+    "actor-cuts-at-every-append",
+    "cleared-vote-saved-before-the-new-term",
+    "coroutine-commits-an-older-term",
+    "heartbeat-commits-without-log-check",
+    "log-compacted-up-to-last-applied",
+    "own-copy-counted-before-its-batch",
+    "stable-leader-commits-an-older-term",
+    "two-replies-count-the-same-entries-twice",
+    "vote-not-flushed",
+    "votes-asked-one-after-the-other",
+]
+"""With these, each reader of designs.py is used."""
 
 HARD_CASES = ["get-joins-one-under-way", "snapshot-and-log-saved-apart"]
 """One request object goes to several servers; a crash prevents a save whose state equals that of an earlier one."""
@@ -24,13 +56,31 @@ WARNING_AS_A_CLUE = "old-install-obeyed"
 """The clue is a warning that cites an earlier answer."""
 
 
-@pytest.mark.exhaustive(but=[*sample(6), *HARD_CASES])
-@pytest.mark.parametrize("mutant", sorted({*sample(20), *HARD_CASES, STUCK_LEADER, WARNING_AS_A_CLUE}))
+@pytest.mark.slow
+@pytest.mark.exhaustive(but=OF_EACH_PART)
+@pytest.mark.parametrize("mutant", [*OF_EACH_PART, *OF_OTHER_DESIGNS, *HARD_CASES, STUCK_LEADER, WARNING_AS_A_CLUE])
 def test_the_report_of_a_mutant_is_true(mutant):
     audit = audit_mutant(mutant)
 
     assert audit.looks
     assert audit.problems == []
+
+
+def test_the_sample_has_a_mutant_of_each_part():
+    part_by_name = {mutant.name: mutant.part for mutant in mutants.load_all(ROOT / mutants.FOLDER)}
+
+    assert {part_by_name[name] for name in OF_EACH_PART} == set(part_by_name.values())
+
+
+def test_the_pieces_have_each_mutant_once():
+    assert ["abcde"[_piece(f"{number}/3")] for number in (1, 2, 3)] == ["ad", "be", "c"]
+
+
+@pytest.mark.slow
+def test_the_audit_says_how_much_the_reports_show(capsys):
+    show({"first": partial(audit_mutant, "commit-needs-all")})
+
+    assert "1 reports have a picture of the real logs, and 0 of sent entries\n100.0% of" in capsys.readouterr().out
 
 
 def test_a_checkout_without_a_list_of_failing_runs_is_refused(tmp_path):
@@ -41,7 +91,7 @@ def test_a_checkout_without_a_list_of_failing_runs_is_refused(tmp_path):
 @pytest.mark.parametrize(("holds", "code"), [(True, 0), (False, 1)])
 def test_the_audit_fails_if_a_check_fails(holds, code):
     audit = Audit()
-    audit.add(Check.LEADS, holds, "0 leads term 2")
+    audit.add(Check.ROLE_ROW, holds, "0 leads term 2")
 
     assert show({"first": lambda: audit, "second": Audit}) == code
 
@@ -49,7 +99,7 @@ def test_the_audit_fails_if_a_check_fails(holds, code):
 @pytest.mark.parametrize("name", ["double-vote", "no-such-mutant"], ids=["its run passes", "it is not listed"])
 def test_the_audit_fails_if_it_cannot_examine_a_mutant(name, monkeypatch, capsys):
     monkeypatch.setattr(whole_report, "plant_mutant", lambda name, folder: folder)
-    monkeypatch.setattr(whole_report, "failure_of", lambda *run: contextlib.nullcontext())
+    monkeypatch.setattr(whole_report, "witnessed_failures", lambda *run: contextlib.nullcontext([]))
 
     assert show({name: partial(audit_mutant, name), "second": Audit}) == 1
     assert f"{name} was not examined: NotExamined" in capsys.readouterr().out

@@ -6,24 +6,43 @@ import pytest
 
 from tester.engine.graded import graded_test
 from tests.harness.audit import (
+    designs,
     doctored_clues,
     doctored_events,
-    doctored_stories,
-    doctored_traces,
+    doctored_reports,
     doctored_verdicts,
-    finding_checks,
     verdict_checks,
     whole_report,
 )
 from tests.harness.audit.checks import Audit, Check
-from tests.harness.audit.failures import CATCHES, failed_run, failure_of
+from tests.harness.audit.failures import CATCHES, failed_run, witnessed_failures
 from tests.harness.audit.sentences import Sentence
 from tests.harness.solutions import changed_reference, plant_mutant
 
-CASES = doctored_clues, doctored_events, doctored_stories, doctored_traces, doctored_verdicts
+CASES = doctored_clues, doctored_events, doctored_verdicts
+TESTED_ON_REAL_RUNS = {Check.DESIGN_IS_READ, *(case.check for case in doctored_reports.CASES)}
 
 
-@pytest.mark.parametrize("check", Check, ids=lambda check: check.name)
+@pytest.mark.slow
+@pytest.mark.parametrize("case", doctored_reports.CASES, ids=lambda case: case.check.name)
+def test_a_check_accepts_a_real_report_and_refutes_a_doctored_one(case):
+    true = case.audit(case.truth)
+
+    assert true.looks[case.check]
+    assert true.problems == []
+    assert case.check in case.audit(case.lie).failed
+
+
+@pytest.mark.slow
+def test_a_state_that_the_audit_cannot_read_counts_as_false(monkeypatch):
+    monkeypatch.setattr(designs, "_READERS", {})
+
+    assert whole_report.audit_mutant("vote-not-saved").failed >= {Check.DESIGN_IS_READ, Check.CHART, Check.HEADING}
+
+
+@pytest.mark.parametrize(
+    "check", [check for check in Check if check not in TESTED_ON_REAL_RUNS], ids=lambda check: check.name
+)
 def test_a_check_accepts_the_truth_and_can_fail(check):
     cases = next((module for module in CASES if check in module.CHECKS), None)
     assert cases, f"add a case for {check.name} to one of the files doctored_*.py, or delete the check"
@@ -64,10 +83,10 @@ def test_a_check_recognises_and_accepts_a_real_verdict(phrase, tmp_path):
         assert audit.problems == []
 
 
-@pytest.mark.parametrize("phrase", finding_checks.PHRASES, ids=lambda phrase: phrase.check.name)
-def test_a_check_recognises_and_accepts_a_real_finding(phrase, tmp_path):
-    with failure_of(changed_reference(tmp_path, *CHANGES[phrase.check]), "test_basic_agree", 1) as failure:
+@pytest.mark.parametrize("check", CHANGES, ids=lambda check: check.name)
+def test_a_check_recognises_and_accepts_a_real_finding(check, tmp_path):
+    with witnessed_failures(changed_reference(tmp_path, *CHANGES[check]), "test_basic_agree", 1) as (failure, _):
         whole_report.examine(failure, audit := Audit())
 
-        assert audit.looks[phrase.check], failure.report.causes.findings
+        assert audit.looks[check], failure.report.causes.findings
         assert audit.problems == []

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from labrpc.wire.journal import Applied, Booted, Sent
 from tests.harness.audit.checks import Check
+from tests.harness.audit.journal_facts import VOTE
 from tests.harness.audit.raw_journal import (
     arrival,
     calls,
@@ -16,7 +17,6 @@ from tests.harness.audit.raw_journal import (
     request_of,
 )
 from tests.harness.audit.sentences import phrase
-from tests.harness.audit.shown_by_messages import VOTE
 
 # ------------------------------------------------------------------ Raft
 

@@ -9,13 +9,14 @@ from tests.harness.audit import (
     calls,
     clue_checks,
     finding_checks,
-    inferences,
     named_events,
+    picture_checks,
+    state_checks,
     story_checks,
     verdict_checks,
 )
 from tests.harness.audit.checks import Audit
-from tests.harness.audit.failures import CATCHES, Failure, failure_of
+from tests.harness.audit.failures import CATCHES, Failure, witnessed_failures
 from tests.harness.audit.sentences import Sentence
 from tests.harness.solutions import plant_mutant
 
@@ -33,20 +34,33 @@ def examine(failure: Failure, audit: Audit) -> None:
     verdict, causes, trace = failure.report.verdict, failure.report.causes, failure.report.trace
     calls.examine(failure, audit)
     story_checks.examine(failure.report.story, failure, audit)
+    state_checks.examine(failure, audit)
+    picture_checks.examine(failure, audit)
     sentences = [(finding.text, finding.events) for finding in causes.findings]
     for clue in causes.clues:
         named_events.examine_clue(clue, verdict, failure.events, audit)
         sentences.append((clue.text, clue.orders))
     if trace.is_whole:  # a very long run loses events, and these checks may need any of them
-        inferences.examine(failure.evidence, audit)
         named_events.examine_verdict(verdict, failure.events, audit)
         sentences.append((verdict.text, verdict.events))
     for text, events in sentences:
-        examine_sentence(Sentence(text, events, failure.events, failure.evidence.recording, trace.end), audit)
+        examine_sentence(Sentence(text, events, failure.events, failure.witness, trace.end), audit)
+
+
+def _count_what_is_shown(failure: Failure, audit: Audit) -> None:
+    report = failure.report
+    title = report.picture.title if report.picture else ""
+    if title.startswith(picture_checks.REAL_LOGS):
+        audit.shown["real logs"] += 1
+    elif title.startswith(picture_checks.SENT_ENTRIES):
+        audit.shown["sent entries"] += 1
+    servers = {lane.host for lane in report.story.lanes if failure.witness.spans[lane.host]}
+    audit.shown["lanes"] += len(servers)
+    audit.shown["lanes with roles"] += len(servers & {state.host for state in report.trace.states if state.role})
 
 
 def audit_mutant(name: str) -> Audit:
-    """Examines the report of the run that benchmarks/mutant_list.md lists for the mutant `name`.
+    """Examines the reports of the run that benchmarks/mutant_list.md lists for the mutant `name`.
 
     Raises:
         NotExamined: no run is listed, or the listed run has no report.
@@ -54,8 +68,15 @@ def audit_mutant(name: str) -> Audit:
     if name not in CATCHES:
         raise NotExamined("benchmarks/mutant_list.md lists no test that catches it")
     test, seed = CATCHES[name]
-    with TemporaryDirectory() as folder, failure_of(plant_mutant(name, Path(folder, name)), test, seed) as failure:
-        if failure is None:
+    with (
+        TemporaryDirectory() as folder,
+        witnessed_failures(plant_mutant(name, Path(folder, name)), test, seed) as failures,
+    ):
+        if not failures:
             raise NotExamined(f"{test} gives no failure report with seed {seed}; run `make mutants` to update the list")
-        examine(failure, audit := Audit())
+        recorded, unrecorded = failures
+        examine(unrecorded, audit := Audit())
+        audit.problems = [(check, f"without a recording: {subject}") for check, subject in audit.problems]
+        examine(recorded, audit)
+        _count_what_is_shown(recorded, audit)
         return audit

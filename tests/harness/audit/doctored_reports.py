@@ -1,0 +1,175 @@
+"""The reports of real failures, and changes that make one of their statements false."""
+
+from __future__ import annotations
+
+import copy
+import dataclasses
+import functools
+from collections.abc import Callable
+from pathlib import Path
+from tempfile import TemporaryDirectory
+from types import SimpleNamespace
+from typing import Any, NamedTuple
+
+from msgspec.structs import replace
+from rich.text import Text
+
+from labrpc.analysis.recording.recording import Log
+from tester.report.failures.report import Report
+from tester.report.story.events import Kind, Shape, StoryEvent
+from tests.harness.audit import whole_report
+from tests.harness.audit.checks import Audit, Check
+from tests.harness.audit.failures import Failure, witnessed_failures
+from tests.harness.solutions import plant_mutant
+
+_EMPTIED_LOG = "handler-replaces-the-tail", "test_lost_appends"
+"""Server 0 is the leader of term 1. It has committed 4 entries, and the others 2. Server 1 has lost all its entries."""
+_WRONG_ENTRY = "only-the-length-of-the-log-is-checked", "test_leader_failure"
+_NO_LEADER = "vote-outlives-its-term", "test_re_election"
+_LOST_VOTE = "vote-not-saved", "test_persist_basic"
+
+Change = Callable[[Report], Report]
+
+
+@functools.cache
+def _failures_of(mutant: str, test: str) -> list[Failure]:
+    """Returns the failure with a recording and the one without. Many cases share them, so they must not be changed."""
+    with TemporaryDirectory() as folder:
+        solution = plant_mutant(mutant, Path(folder, "mine"))
+        with witnessed_failures(solution, test, 1) as failures:
+            return [_detached(failure) for failure in failures]
+
+
+def _detached(failure: Failure) -> Failure:
+    """Copies the journal, which is emptied when its run is closed."""
+    evidence: Any = SimpleNamespace(journal=failure.events, recording=failure.evidence.recording)
+    return dataclasses.replace(failure, evidence=evidence)
+
+
+def _row(of_kind: Kind, **values: Any) -> Change:
+    """Gives the story's last row of a kind other values."""
+
+    def change(report: Report) -> Report:
+        last_row = [row for row in report.story.events if row.kind == of_kind][-1]
+        rows = [replace(row, **values) if row is last_row else row for row in report.story.events]
+        return dataclasses.replace(report, story=replace(report.story, events=rows))
+
+    return change
+
+
+def _texts(old: str, new: str) -> Change:
+    """Replaces a text in the story's rows and in the picture."""
+
+    def change(report: Report) -> Report:
+        rows = [replace(row, text=row.text.replace(old, new)) for row in report.story.events]
+        lines = [Text(line.plain.replace(old, new)) for line in report.picture.lines]
+        picture = report.picture._replace(title=report.picture.title.replace(old, new), lines=lines)
+        return dataclasses.replace(report, story=replace(report.story, events=rows), picture=picture)
+
+    return change
+
+
+def _headings(**values: Any) -> Change:
+    def change(report: Report) -> Report:
+        lanes = [replace(lane, **values) for lane in report.story.lanes]
+        return dataclasses.replace(report, story=replace(report.story, lanes=lanes))
+
+    return change
+
+
+def _last_state(**values: Any) -> Change:
+    def change(report: Report) -> Report:
+        trace = copy.copy(report.trace)
+        trace.states = [*trace.states[:-1], replace(trace.states[-1], **values)]
+        return dataclasses.replace(report, trace=trace)
+
+    return change
+
+
+def _verdict(text: str) -> Change:
+    return lambda report: dataclasses.replace(report, verdict=replace(report.verdict, text=text))
+
+
+def _log_row(host: str, text: str) -> Change:
+    """Appends a row about the log of `host` to the story."""
+
+    def change(report: Report) -> Report:
+        last_row = report.story.events[-1]
+        row = StoryEvent(Kind.CHANGE, last_row.at, last_row.order, host, text, shapes=last_row.shapes)
+        return dataclasses.replace(report, story=replace(report.story, events=[*report.story.events, row]))
+
+    return change
+
+
+class Case(NamedTuple):
+    """`lie` makes `check` fail. If the report of `run` has nothing for that check to examine, `truth` adds it."""
+
+    check: Check
+    lie: Change
+    run: tuple[str, str] = _EMPTIED_LOG
+    truth: Change = copy.copy
+    is_recorded: bool = True
+
+    def audit(self, change: Change) -> Audit:
+        failure = _failures_of(*self.run)[0 if self.is_recorded else 1]
+        whole_report.examine(dataclasses.replace(failure, report=change(failure.report)), audit := Audit())
+        return audit
+
+
+def _sentence(check: Check, text: str, *, true: object, false: object) -> Case:
+    return Case(check, _verdict(text.format(false)), truth=_verdict(text.format(true)))
+
+
+def _log(host: str, *, true: str, false: str, run: tuple[str, str] = _EMPTIED_LOG) -> Case:
+    return Case(Check.LOG_ROW, _log_row(host, false), run, _log_row(host, true))
+
+
+CASES = [
+    Case(Check.STORY_IN_ORDER, _row(Kind.ROLE, is_failure=True), _NO_LEADER),
+    Case(Check.ARROW_ENDS, _row(Kind.MESSAGE, target="2")),
+    Case(Check.ARROW_FATE, _row(Kind.MESSAGE, kind=Kind.LOST)),
+    Case(Check.ARROW_FATE, _row(Kind.MESSAGE, kind=Kind.SENT)),
+    Case(Check.ARROW_FATE, _row(Kind.MESSAGE, kind=Kind.LOST, text="ok (call timed out)")),
+    Case(Check.ARROW_FATE, _texts("copy from", "sent at")),
+    Case(Check.ARROW_LABEL, _texts("ok", "refused")),
+    Case(Check.ARROW_LABEL, _row(Kind.SENT, text="refused, retry_from 9")),
+    Case(Check.NOTE_HAPPENED, _row(Kind.ACTION, text="applies 999: x")),
+    Case(Check.FAULT_HAPPENED, _row(Kind.FAULT, text="paused"), _NO_LEADER),
+    Case(Check.CHANGE_WAS_RECORDED, _row(Kind.CHANGE, text="commit_index = 999"), _WRONG_ENTRY),
+    Case(Check.CALL_OF_AN_EVENT, _row(Kind.REPEAT, call=1), _NO_LEADER),
+    Case(Check.FOLD_IS_TRUE, _row(Kind.FOLD, text="99.0 s later"), _WRONG_ENTRY),
+    Case(Check.FOLD_IS_TRUE, _texts(" heartbeats", "0 heartbeats"), _WRONG_ENTRY),
+    Case(Check.REPEAT_IS_TRUE, _row(Kind.REPEAT, text="no server asks for votes"), _NO_LEADER),
+    Case(Check.CHART, _last_state(role="C")),
+    Case(Check.CHART, _last_state(commit=9)),
+    Case(Check.CHART, _last_state(log=Log(1, ((9, 3),))), _WRONG_ENTRY),
+    Case(Check.HEADING, _headings(standing="term 9")),
+    Case(Check.HEADING, _headings(shape=Shape.PAUSED)),
+    Case(Check.LANE_SHAPE, _row(Kind.MESSAGE, shapes={})),
+    Case(Check.LANE_SHAPE, _row(Kind.MESSAGE, shapes={"0": Shape.CANDIDATE})),
+    Case(Check.NO_GUESSED_ROLE, _row(Kind.MESSAGE, shapes={"0": Shape.LEADER}), is_recorded=False),
+    Case(Check.ROLE_ROW, _row(Kind.ROLE, text="leader, term 9"), _WRONG_ENTRY),
+    Case(Check.ROLE_ROW, _row(Kind.ROLE, text="commits 1"), _WRONG_ENTRY),
+    Case(Check.ROLE_ROW, _row(Kind.MESSAGE, kind=Kind.ROLE, host="0", text="leader, term 1")),  # true, but too late
+    Case(Check.ROW_OF_A_MESSAGE, _texts("acts as leader", "asks for votes"), _WRONG_ENTRY, is_recorded=False),
+    _log("0", true="log has 1–4", false="log has 1"),
+    _log("1", true="log is empty", false="log ends at 4"),
+    _log("4", true="log ends at 3", false="log ends at 3, replaced from 2", run=_WRONG_ENTRY),
+    Case(Check.PICTURE_TITLE, _texts("logs at 0.", "logs at 1.")),
+    Case(Check.PICTURE_TITLE, _texts("Entries sent or acknowledged by", "The logs at"), is_recorded=False),
+    *(Case(Check.BOXES, _texts("server 0   1 ", f"server 0  {box}")) for box in (" 2 ", " × ", "( )", "   ")),
+    Case(Check.COMMIT_MARK, _texts("┃ ×", "  ×")),
+    Case(Check.COMMIT_MARK, _texts("┃ leader", "  commit index 9; leader")),
+    Case(Check.EARLIER_LOG, _texts("before 0.46", "before 0.45")),
+    Case(Check.RESTARTED_COPY, _texts("voted_for = None", "voted_for = 2"), _LOST_VOTE),
+    Case(Check.SENT_ENTRIES, _texts("server 0   1", "server 0   2"), is_recorded=False),
+    Case(Check.PICTURE_NOTE, _texts("follower", "leader")),
+    Case(Check.PICTURE_NOTE, _texts("acknowledged index 4", "acknowledged index 5")),
+    Case(Check.PICTURE_NOTE, _texts("had acknowledged", "applied")),
+    _sentence(Check.OWN_COMMIT_INDEX, "server 2 was told that index 4 is safe, but its commit is {}", true=2, false=1),
+    _sentence(Check.HAS_NOT_COMMITTED, "leader 0 has not committed index {}, which it has sent", true=5, false=4),
+    _sentence(Check.OWN_LOG_LENGTH, "server 2 has applied 2 of its {} log entries", true=2, false=4),
+    _sentence(Check.PRESENT_ROLE, "server 2, a {}, is waiting", true="follower", false="candidate"),
+    _sentence(Check.LEADER_OF_A_TERM, "leader {} of term 1 is waiting", true=0, false=1),
+    _sentence(Check.NO_CANDIDACY, "server {} never ran for term 1", true=1, false=0),
+]

@@ -1,0 +1,74 @@
+"""The audit fails if raftlab is patched to guess a server's state, or the fate of a message, from what was sent."""
+
+from __future__ import annotations
+
+import pytest
+
+from tester.report.clues.clue import Clue
+from tester.report.failures import report
+from tester.report.story.events import Kind, Shape
+from tester.report.story.lanes import LaneStates
+from tester.report.timeline.pictures import logs
+from tests.harness.audit.checks import Check
+from tests.harness.audit.whole_report import audit_mutant
+
+
+def draw_acknowledged_entries_as_logs(monkeypatch):
+    monkeypatch.setattr(logs, "observed_rows", logs.rows_by_messages)
+
+
+def take_roles_from_messages(monkeypatch):
+    observed_shape = LaneStates._shape
+
+    def shape(lanes, host, at, order):
+        roles = [span.role for span in lanes._spans[host] if span.order <= order]
+        return Shape.PLAIN if roles[-2:] == ["L", "F"] else observed_shape(lanes, host, at, order)
+
+    monkeypatch.setattr(LaneStates, "_shape", shape)
+
+
+def deny_a_silent_candidacy(monkeypatch):
+    def clues(trace, verdict, protocol):
+        candidacies = {(span.lane, span.term) for span in trace.roles if span.role == "C"}
+        for span in trace.roles:
+            if span.role == "L" and (span.lane, span.term) not in candidacies:
+                yield Clue(f"server {span.lane} never ran for term {span.term}", (span.order,), (span.lane,))
+
+    monkeypatch.setattr(report, "find_clues", clues)
+
+
+def give_a_head_unless_dropped(monkeypatch):
+    true_story = report.story_of
+
+    def story_of(trace, *args):
+        story = true_story(trace, *args)
+        undropped_orders = {message.order for message in trace.messages.values() if message.dropped is None}
+        for row in story.events:
+            if row.kind in (Kind.SENT, Kind.LOST) and row.order in undropped_orders:
+                row.kind = Kind.MESSAGE
+                row.text = row.text.rpartition(" (")[0]
+        return story
+
+    monkeypatch.setattr(report, "story_of", story_of)
+
+
+FAULTS = {
+    "only-the-length-of-the-log-is-checked": (draw_acknowledged_entries_as_logs, Check.BOXES),
+    "handler-replaces-the-tail": (draw_acknowledged_entries_as_logs, Check.BOXES),
+    "leader-keeps-leading": (take_roles_from_messages, Check.LANE_SHAPE),
+    "old-votes-counted": (deny_a_silent_candidacy, Check.NO_CANDIDACY),
+    "actor-counts-old-votes": (give_a_head_unless_dropped, Check.ARROW_FATE),  # its sender is disconnected
+    "vote-refused-while-a-leader-is-heard": (give_a_head_unless_dropped, Check.ARROW_FATE),  # its call has timed out
+}
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("mutant", FAULTS)
+def test_the_audit_refutes_a_guess(mutant, monkeypatch):
+    put_in, check = FAULTS[mutant]
+
+    true_audit = audit_mutant(mutant)
+    put_in(monkeypatch)
+
+    assert check in audit_mutant(mutant).failed
+    assert true_audit.problems == []
