@@ -25,6 +25,7 @@ from tests.harness.solutions import plant_mutant
 _EMPTIED_LOG = "handler-replaces-the-tail", "test_lost_appends"
 """Server 0 is the leader of term 1. It has committed 4 entries, and the others 2. Server 1 has lost all its entries."""
 _WRONG_ENTRY = "only-the-length-of-the-log-is-checked", "test_leader_failure"
+_REPLACED_ENTRIES = "sender-counts-an-old-reply", "test_rejoin"
 _NO_LEADER = "vote-outlives-its-term", "test_re_election"
 _LOST_VOTE = "vote-not-saved", "test_persist_basic"
 
@@ -154,7 +155,7 @@ CASES = [
     Case(Check.ROW_OF_A_MESSAGE, _texts("acts as leader", "asks for votes"), _WRONG_ENTRY, is_recorded=False),
     _log("0", true="log has 1–4", false="log has 1"),
     _log("1", true="log is empty", false="log ends at 4"),
-    _log("4", true="log ends at 3", false="log ends at 3, replaced from 2", run=_WRONG_ENTRY),
+    _log("0", true="log ends at 5, replaced from 2", false="log ends at 5, replaced from 3", run=_REPLACED_ENTRIES),
     Case(Check.PICTURE_TITLE, _texts("logs at 0.", "logs at 1.")),
     Case(Check.PICTURE_TITLE, _texts("Entries sent or acknowledged by", "The logs at"), is_recorded=False),
     *(Case(Check.BOXES, _texts("server 0   1 ", f"server 0  {box}")) for box in (" 2 ", " × ", "( )", "   ")),
