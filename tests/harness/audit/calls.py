@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from labrpc.wire.journal import Controlled, Delivered, Returned
+from labrpc.wire.journal import Booted, Controlled, Delivered, Returned
 from tester.judge.trace.source_lines import SourceLines
 from tester.report.causes.chain import Link
 from tests.harness.audit.checks import Audit, Check
@@ -14,6 +14,8 @@ def examine(failure: Failure, audit: Audit) -> None:
         heading = f"{link.host} {link.text}, in {link.function} (event {link.event})"
         if link.event == link.handled:
             audit.add(Check.HANDLED_MESSAGE, _has_arrived(failure, link), heading)
+        elif link.text == "runs at the restart":
+            audit.add(Check.RESTART_OF_A_CALL, _has_restarted(failure, link), heading)
         else:
             audit.add(Check.EVENT_OF_A_CALL, _is_inside(failure, link), heading)
 
@@ -23,6 +25,11 @@ def _has_arrived(failure: Failure, link: Link) -> bool:
     sent = failure.events[link.event - 1]
     arrivals = (event.at for event in failure.events if type(event) is Delivered and event.message == sent.message)
     return sent.target == link.host and any(at <= link.at for at in arrivals)
+
+
+def _has_restarted(failure: Failure, link: Link) -> bool:
+    event = failure.events[link.event - 1]
+    return type(event) is Booted and event.incarnation > 1 and (event.host, event.at) == (link.host, link.at)
 
 
 def _is_inside(failure: Failure, link: Link) -> bool:

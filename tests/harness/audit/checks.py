@@ -39,6 +39,7 @@ class Check(Enum):
 
     # calls.py
     HANDLED_MESSAGE = "the message that a call is said to handle had arrived"
+    RESTART_OF_A_CALL = "the host of a call that is said to run at a restart has restarted at that time"
     EVENT_OF_A_CALL = "the event in the heading of a call happened inside that call"
 
     # story_checks.py
