@@ -30,6 +30,9 @@ __all__ = ["with_course_defaults"]
 
 _Options = dict[str, Any]
 
+_LIST_SUFFIXES = (".csv", ".xlsx", ".xlsm", ".json", ".tsv", ".xls", ".ods")
+"""In order of preference. The last two cannot be read, but an error is better than a list that is overlooked."""
+
 
 def with_course_defaults(command: Callable[..., None], *same: str, **renamed: str) -> Callable[..., None]:
     """Returns a wrapper of the Typer command `command` that takes omitted options from course.toml.
@@ -82,6 +85,12 @@ def _on_command_line(context: typer.Context, options: _Options) -> set[str]:
 def _missing_option(option: str, key: str | None, course: Path | None) -> UsageError:
     """Returns the error for a required `option`. `key` is its key in [instructor], or None if it has none."""
     text = f"{option} is missing; give it on the command line"
+    if course is None and not Path(FILE).exists():
+        above = next((folder for folder in Path.cwd().parents if (folder / FILE).is_file()), None)
+        return UsageError(
+            f"{option} is missing, and there is no {FILE} in this folder to supply it; run the command in "
+            f"{above or 'the folder of your course'}, or give {option} on the command line"
+        )
     if key is not None:
         file = course or f"your {FILE}"
         text += f', or write {key} = "…" under [{INSTRUCTOR}] in {file}'
@@ -139,18 +148,25 @@ def _from_course(
     """
     path, parts = options["course"], names(options.get("parts", ""))
     table = InstructorTable(path)
-    if not parts and "submissions" in options and (has_table(path) or not _is_complete(options, needed)):
+    if not parts and "submissions" in options:
         parts = [*load_course(path).parts]
     values = {name: table.value(key, parts, spelled[name]) for name, key in keys.items()}
     found = {name: value for name, value in values.items() if value is not None}
     lacking = [name for name in _lacking(options | found, needed) if name in keys]
-    paths = {name: _default_path(table, keys[name], parts, spelled[name]) for name in lacking}
+    paths = {name: _default_path(err, table, keys[name], parts, spelled[name]) for name in lacking}
+    if "submitted" in keys:
+        paths["submitted"] = _default_late_list(err, table, parts, is_complete=not lacking)
     defaults = {name: default for name, default in paths.items() if default is not None}
-    if "hidden_seed_file" in defaults:
-        check_secret(path, defaults["hidden_seed_file"])
+    _check_secret(path, options | found, defaults)
     _say_values(err, f"from {path}", found, keys)
     _say_values(err, f"by default for {path}", defaults, keys)
     return {name: _as_option(name, value) for name, value in (found | defaults).items()}
+
+
+def _check_secret(course: Path, options: _Options, defaults: _Options) -> None:
+    secret = (options | defaults).get("hidden_seed_file")
+    if secret and not options.get("dry_run"):
+        check_secret(course, secret, is_default="hidden_seed_file" in defaults)
 
 
 def _say_values(err: Console, source: str, values: _Options, keys: Mapping[str, str]) -> None:
@@ -166,17 +182,42 @@ def _as_option(name: str, value: object) -> object:
 
 
 def _lacking(options: _Options, needed: Collection[str]) -> list[str]:
-    """Returns the parameters that get a default path. A command that can run without them gets none."""
+    """Returns the parameters without which the command cannot run."""
     lacking = [name for name in needed if not options[name]]
     if _lacks_seeds(options):
         lacking.append("hidden_seed_file")
-    return [*lacking, "submitted"] if lacking else []
+    return lacking
 
 
-def _default_path(table: InstructorTable, key: str, parts: Sequence[str], option: str) -> Path | None:
-    paths = {table.default(key, part) for part in parts or [""]}
-    if key == "submitted":  # without that list, nobody is late
-        paths = {path if path and path.exists() else None for path in paths}
+def _default_path(err: Console, table: InstructorTable, key: str, parts: Sequence[str], option: str) -> Path | None:
+    path = _common_path({table.default(key, part) for part in parts or [""]}, parts, option)
+    if key == "gradebook":
+        return _saved_list(err, path) or path
+    return path
+
+
+def _default_late_list(err: Console, table: InstructorTable, parts: Sequence[str], *, is_complete: bool) -> Path | None:
+    """Returns the list of late work, if there is one. A command that `is_complete` without defaults is not refused."""
+    paths = {_saved_list(err, table.default("submitted", part)) for part in parts or [""]}
+    if is_complete and len(paths) > 1:
+        lists = ", ".join(sorted(str(path) for path in paths if path))
+        warn(err, f"the late work in {lists} is ignored, because several parts are graded; name one part with --parts")
+        return None
+    return _common_path(paths, parts, "--submitted")
+
+
+def _saved_list(err: Console, default: Path | None) -> Path | None:
+    """Finds the list whose `default` path is a CSV file, in whichever format it was saved."""
+    if default is None:
+        return None
+    files = sorted(default.parent.glob("*.*"), key=lambda file: (file != default, file))
+    lists = [file for suffix in _LIST_SUFFIXES for file in files if file.name.lower() == default.stem + suffix]
+    for unused in lists[1:]:
+        warn(err, f"{unused} is not read, because there is also {lists[0]}; keep only one of them")
+    return lists[0] if lists else None
+
+
+def _common_path(paths: set[Path | None], parts: Sequence[str], option: str) -> Path | None:
     if len(paths) > 1:
         raise UsageError(
             f"{option} has a different default for each of the parts {', '.join(parts)}; name one part with --parts, "

@@ -1,7 +1,11 @@
-"""Creates a course's secret, from which the hidden seeds are derived, when the course releases its lab."""
+"""Creates a course's secret, from which the hidden seeds are derived, and sees to it that there is no second one.
+
+Git ignores the secret, but takes its fingerprint. So a clone knows that the course has a secret, and which one.
+"""
 
 from __future__ import annotations
 
+import contextlib
 import os
 import secrets
 from pathlib import Path
@@ -10,24 +14,38 @@ from rich.console import Console
 
 from labrpc.errors import UsageError
 from raftlab.labs import MARKER
+from tester.base.course_parts import FILE
 from tester.base.material import is_packed
+from tester.base.stored_files import decoded
+from tester.base.text import listed
 from tester.course.commands import say, warn
+from tester.course.rules.run_counts import DEFAULT_RUNS
+from tester.course.rules.seeds import read_secret
 from tester.course.runs.grades_database import FILE as GRADES
+from tester.course.update.marker import marker_in
+from tester.instructor.git_ignore import ignore_file
 from tester.instructor.instructor_table import InstructorTable, path_in
 
-__all__ = ["check_secret", "create_secret"]
+__all__ = ["check_secret", "create_secret", "guard_secret", "secret_text"]
+
+_FINGERPRINT = "seeds.fingerprint"
 
 
 def create_secret(console: Console, course: Path, lab: Path) -> None:
     """Creates the secret at its default path, unless the course has a secret or names another source of seeds.
 
-    The lab does not need the secret, so whatever prevents its creation is only a warning.
+    Call it before `lab` is written. The lab does not need the secret, so any obstacle is only a warning.
     """
-    path = InstructorTable(course).default("hidden_seed_file")
-    if path is None or os.path.lexists(path) or _is_handed_out(path, lab):
+    path = path_in(course, "hidden_seed_file")
+    if path is None or _is_handed_out(path, lab):
         return
-    if reason := _why_no_new_secret(course):
-        warn(console, f"there is no secret in {path}, and none was created, because {reason}")
+    if os.path.lexists(path):
+        guard_secret(console, course, path)
+        return
+    if path != InstructorTable(course).default("hidden_seed_file"):
+        return
+    if signs := _signs_of_a_secret(course, lab):
+        warn(console, _secret_is_elsewhere(path, signs))
         return
     try:
         _write(path)
@@ -35,22 +53,76 @@ def create_secret(console: Console, course: Path, lab: Path) -> None:
         warn(console, f"cannot create the secret {path}: {error.strerror}; you need a secret to grade")
         return
     say(console, f"{path}: a new secret, from which the seeds for grading are derived; keep it private, and back it up")
+    guard_secret(console, course, path)
 
 
-def check_secret(course: Path, path: Path) -> None:
-    """Raises `UsageError` if there is no secret at `path`, which is the default path of the course's secret."""
-    if not path.exists():
-        remedy = _why_no_new_secret(course) or "run `tester release`, which creates it, or give --hidden-seed-file FILE"
-        raise UsageError(f"there is no secret in {path}; {remedy}")
+def guard_secret(console: Console, course: Path | None, path: Path) -> None:
+    """Keeps the secret at `path` out of git. If it is the course's file `secret`, checks that it has not changed."""
+    ignore_file(console, path, course)
+    if course is None or path.resolve() != (course.parent / "secret").resolve() or is_packed(path):
+        return
+    record = course.parent / _FINGERPRINT
+    # The course's folder may be read-only, and the commands that need the secret say what is wrong with it.
+    with contextlib.suppress(OSError, UsageError):
+        fingerprint = read_secret(path).fingerprint
+        if not record.exists():
+            record.write_text(f"{fingerprint}\n", encoding="ascii")
+            say(console, f"{record}: tells copies of this folder that the course has a secret; you may commit it")
+        elif fingerprint.encode() not in record.read_bytes():
+            warn(
+                console,
+                f"{path} differs from the course's original secret, so it gives other seeds; restore the original, or "
+                f"delete {record} if a new semester begins",
+            )
 
 
-def _why_no_new_secret(course: Path) -> str:
-    """Returns the reason why a new secret would change the seeds in the middle of a semester, or ""."""
+def check_secret(course: Path, path: Path, *, is_default: bool) -> None:
+    """Raises `UsageError` if there is no secret at `path`, and there is more to say than that the file is missing."""
+    if path.exists():
+        return
+    if signs := _signs_of_a_secret(course):
+        raise UsageError(_secret_is_elsewhere(path, signs))
+    if is_default:
+        raise UsageError(
+            f"there is no secret in {path}; if the course already has one, copy it here or give --hidden-seed-file "
+            "FILE; in a new course, run `tester release`, which creates it"
+        )
+
+
+def secret_text(course: Path) -> str:
+    """Returns the course's secret, or "" if there is no valid secret that is text."""
+    path = path_in(course, "hidden_seed_file")
+    if path is None or not path.is_file():
+        return ""
+    try:
+        read_secret(path)
+        return decoded(path.read_bytes()).strip()
+    except (UsageError, UnicodeDecodeError):
+        return ""
+
+
+def _signs_of_a_secret(course: Path, lab: Path | None = None) -> list[str]:
+    """Returns the paths that show that the course has a secret. `lab` is a further place where its lab may be."""
     results = path_in(course, "results")
-    for used in (results and results / GRADES, course.parent / "autograder.zip"):
-        if used and used.exists():
-            return f"grading has begun with {used}; restore the secret, or name its file with `hidden_seed_file`"
-    return ""
+    files = (course.parent / _FINGERPRINT, results and results / GRADES, course.parent / "autograder.zip")
+    signs = [file for file in files if file and file.exists()]
+    if InstructorTable(course).default("hidden_seed_file"):  # otherwise, a release creates no secret
+        signs += [folder for folder in (path_in(course, "lab"), lab) if folder and _came_with_a_secret(folder)]
+    return [*dict.fromkeys(map(str, signs))]
+
+
+def _came_with_a_secret(lab: Path) -> bool:
+    """Whether `lab` was released for a course by version 0.8.0 or later. Earlier labs have another default of runs."""
+    marker = marker_in(lab)
+    return marker is not None and FILE in marker.files and marker.default_runs == DEFAULT_RUNS
+
+
+def _secret_is_elsewhere(path: Path, signs: list[str]) -> str:
+    return (
+        f"the file {path} is missing, but the course already has a secret, which belongs to {listed(signs)}; restore "
+        "the secret from the course's original folder or a backup, because a second one would give other seeds (for "
+        "a new semester, see docs/teaching/course.md)"
+    )
 
 
 def _is_handed_out(path: Path, lab: Path) -> bool:

@@ -40,6 +40,8 @@ from tester.engine.run_inputs import InputWatch
 from tester.engine.worker_count import worker_count
 from tester.instructor.cost_of_runs import choices_table
 from tester.instructor.course_defaults import with_course_defaults
+from tester.instructor.course_secret import guard_secret
+from tester.instructor.git_ignore import GITIGNORE, ignore_in
 from tester.instructor.instructor_table import InstructorTable, has_table, path_in
 from tester.instructor.intake.one_for_each_student import Taken
 from tester.instructor.lists.safe_text import plain
@@ -55,7 +57,7 @@ from tester.instructor.term.facts import Facts, stored_course
 from tester.instructor.term.points import Points, derive, without_work
 from tester.instructor.term.read_class import ClassInput, read_class
 from tester.instructor.term.slip_days import overspent
-from tester.instructor.term.todays_rules import CourseFile, record_policies, with_todays_rules
+from tester.instructor.term.todays_rules import CourseFile, check_course_file, record_policies, with_todays_rules
 
 __all__ = ["GradeRequest", "grade", "register"]
 
@@ -252,6 +254,11 @@ _WORK = ".raftlab-work"
 
 The folder is deleted after the grading, so its name must not clash with a folder of the user's.
 """
+_RESULTS = (
+    "grades*.sqlite*", "grades.lock", f"{PASSED_RUNS}*", "class.csv", "class.xlsx", "class.json", "students.csv",
+    "index.html", "made.json", "made.log", "submissions", "kept-edits", _WORK,
+)  # fmt: skip
+"""What git must ignore in --out. That folder may also have files of the user's, so `*` would be too much."""
 _MOST_NAMES = 8
 
 
@@ -275,6 +282,7 @@ def grade(out: Console, err: Console, request: GradeRequest) -> int:
     differences = _drift(request, course)
     warn(err, *differences)
     with Store(request.out) as store, stops_on_sigterm():
+        _keep_private(err, request)
         try:
             grading = _begin(err, store, request, course, seeds, why_not)
             _do(err, store, grading.course, request, grading.submissions, grading.inputs)
@@ -287,16 +295,24 @@ def grade(out: Console, err: Console, request: GradeRequest) -> int:
         return _conclude(err, store, grading.whole, grading.refusals)
 
 
+def _keep_private(err: Console, request: GradeRequest) -> None:
+    if request.hidden_seed_file is not None:
+        guard_secret(err, request.course, request.hidden_seed_file)
+    patterns = _RESULTS if (request.out / GITIGNORE).exists() else (*_RESULTS, GITIGNORE)
+    ignore_in(err, request.out, patterns, "the results")
+
+
 def _course_for(err: Console, request: GradeRequest, seeds: Seeds | None) -> Course:
     """Loads the rules of the parts to grade, with the requested number of runs. `seeds` is None in a dry run."""
     runs = request.runs
+    set_by = "" if runs is None else "--runs"
     if runs is None and request.course is None and request.seeds is not None and request.seeds.exists():
         runs = (seeds or read_seeds(request.seeds)).most  # nothing else says how many runs, so each seed is used
+        set_by = "--seeds"
     warn(err, *check_course_tests(request.course))
     semester = runs_for_grading(request.course, request.out)
     course = load_course(request.course, parts=commands.names(request.parts), runs=runs, default_runs=semester.default)
-    if runs is None:
-        warn(err, *semester.notes())
+    semester.announce(err, course, request.course, set_by)
     if request.all_runs:
         course = course.with_all_runs()
     warn(err, *course.unused)
@@ -386,6 +402,7 @@ def _read(
     were graded earlier; and this command's submissions by roster key.
     """
     facts, file = Facts.load(store), CourseFile.load(store).after(request.course, request.out, course.parts)
+    warn(err, *check_course_file(store, request.course, file.parts))
     whole, warnings = with_todays_rules(store, course, request.course, file.parts)
     warn(err, *recall_shown(facts, store), *warnings)
     sources = ClassInput(**{field.name: getattr(request, field.name) for field in fields(ClassInput)})

@@ -20,7 +20,16 @@ from tester.base.course_parts import read_course, use_course
 from tester.course.rules.course_table import INSTRUCTOR, CourseTable
 from tester.parts import PARTS
 
-__all__ = ["KEYS", "PAPERS", "InstructorTable", "alternatives_of", "has_table", "path_in", "without_table"]
+__all__ = [
+    "KEYS",
+    "PAPERS",
+    "InstructorTable",
+    "alternatives_of",
+    "has_table",
+    "path_in",
+    "published_files",
+    "without_table",
+]
 
 _PART = "{part}"
 _PATHS = (
@@ -42,11 +51,12 @@ _PUBLIC = ("lab", "wheel", "seeds", "handouts")
 _FLAGS = ("git", "late_by_commit", "at_deadline", "all_runs", "missing_as_zero", "comments")
 _TEXTS = ("column", "scheduler")
 _MOST = 1_000_000
-KEYS = (*_PATHS, *_FLAGS, *_TEXTS, "of", "wall_limit", "workers", "least", "paper")
+KEYS = (*_PATHS, *_FLAGS, *_TEXTS, "of", "wall_limit", "workers", "least", "paper", "publish")
 PAPERS = ("a4", "letter")
 
 _OF_TERM = (
     "lab", "wheel", "git", "results", "hidden_seed_file", "seeds", "class_list", "names", "least", "handouts", "paper",
+    "publish",
 )  # fmt: skip
 """Keys that have one value for the whole term, and so for all parts."""
 _OF_PART = ("submissions", "submitted", "teams", "column")
@@ -72,21 +82,25 @@ def has_table(path: Path) -> bool:
 
 
 def path_in(course: Path, key: str) -> Path | None:
-    """Returns where the course keeps its `lab` or its `results`, or None if the course has switched that key off."""
+    """Returns where the course keeps its lab, results or secret, or None if the course has switched `key` off."""
     if not has_table(course):
         return course.parent / _DEFAULT_PATHS[key]
     table = InstructorTable(course)
     return table.value(key, (), "") or table.default(key)
 
 
-def without_table(path: Path, **added: object) -> bytes:
-    """Returns the course file's content without [instructor], and with those of the `added` keys that it lacks.
+def published_files(course: Path | None) -> set[str]:
+    """Returns the paths of the files that students may get although they contain a solution or an answer."""
+    if course is None or not has_table(course):
+        return set()
+    return set(InstructorTable(course).value("publish", (), "") or ())
 
-    If that changes the file, all comments are removed too, since they may be about the table.
-    """
+
+def without_table(path: Path, **added: object) -> bytes:
+    """Returns the course file without [instructor] and comments, and with those of the `added` keys that it lacks."""
     data = read_course(path)
     rules = {key: value for key, value in (added | data).items() if key != INSTRUCTOR}
-    return path.read_bytes() if rules == data else tomli_w.dumps(rules).encode()
+    return tomli_w.dumps(rules).encode()
 
 
 class InstructorTable:
@@ -191,7 +205,16 @@ def _checked(table: CourseTable, key: str) -> object:
         return table.number(key, None, 0, _MOST, above=True) if key == "of" else table.number(key, None, 1, _MOST)
     if key == "paper":
         return table.word(key, "", PAPERS)
+    if key == "publish":
+        return _file_list(table, key)
     text = table.text(key, "")
     if key in _PATHS and "{" in text.replace(_PART, ""):
         raise table.wrong(key, f"is {text!r}, but only {_PART} is allowed as a placeholder")
     return text
+
+
+def _file_list(table: CourseTable, key: str) -> tuple[str, ...]:
+    paths = table.data[key]
+    if not isinstance(paths, list) or not all(isinstance(path, str) for path in paths):
+        raise table.wrong(key, f'is {paths!r}; write a list of files, such as ["docs/handouts/2a-answers.md"]')
+    return tuple(Path(path).as_posix() for path in paths)

@@ -10,9 +10,13 @@ from collections.abc import Iterable
 from pathlib import Path
 from typing import NamedTuple
 
+from rich.console import Console
+
 from tester.base.course_parts import FILE, active_course
-from tester.course.rules.course_rules import default_runs_in
+from tester.course.commands import say, warn
+from tester.course.rules.course_rules import Course, default_runs_in
 from tester.course.rules.run_counts import DEFAULT_RUNS
+from tester.course.rules.runs_sentence import runs_sentence
 from tester.course.runs.grades_database import stored_fact
 from tester.course.update.marker import marker_in
 from tester.instructor.instructor_table import path_in
@@ -26,14 +30,15 @@ class SemesterRuns(NamedTuple):
     default: int = DEFAULT_RUNS
     folder: Path | None = None
 
-    def notes(self) -> list[str]:
-        """Explains the number, if it is not today's default and the active course does not override it."""
-        if self.default == DEFAULT_RUNS or "runs" in active_course():
-            return []
-        return [
-            f"tests run {self.default} times by default, because an earlier version of raftlab created {self.folder}; "
-            f"to change that number, set `runs` in {FILE}, or begin a new semester without that folder"
-        ]
+    def announce(self, console: Console, rules: Course, course: Path | None, set_by: str = "") -> None:
+        """Prints the numbers of runs in the `rules` of the active `course`. `set_by` is as for `runs_sentence`."""
+        say(console, runs_sentence(rules, course, set_by=set_by, recorded_in=self.folder))
+        if self.default != DEFAULT_RUNS and not set_by and "runs" not in active_course():
+            warn(
+                console,
+                f"a command that does not find {self.folder} uses today's default of {DEFAULT_RUNS} runs; to keep the "
+                f"semester's number everywhere, write `runs = {self.default}` at the top of {course or FILE}",
+            )
 
 
 def runs_for_grading(course: Path | None, results: Path) -> SemesterRuns:

@@ -29,6 +29,7 @@ from tester.course.commands import ALL_RUNS, FRESH, PARTS, WALL_LIMIT, WORKERS, 
 from tester.course.rules import grading_options
 from tester.course.rules.course_rules import FILE, Course, load_course
 from tester.course.rules.course_tests import check_course_tests
+from tester.course.rules.runs_sentence import runs_sentence
 from tester.course.rules.seeds import PublicSeeds, read_seeds
 from tester.course.runs.changed_data import watching_data
 from tester.course.runs.grades_database import Store
@@ -193,8 +194,10 @@ def _prepare(err: Console, request: CheckRequest) -> _Work:
     course_file = request.course or _labs_course_file()
     given_seeds = None if request.seeds is None else read_seeds(request.seeds)
     runs = request.runs
+    set_by = "" if runs is None else "--runs"
     if runs is None and course_file is None and given_seeds is not None:
         runs = given_seeds.most  # nothing else sets the number of runs, so each seed gets one run
+        set_by = "--seeds"
 
     course, edited = _load(err, course_file, commands.names(request.parts), runs)
     if request.all_runs:
@@ -203,6 +206,7 @@ def _prepare(err: Console, request: CheckRequest) -> _Work:
     solution = _solution(_replayed_from(err, folder, submission))
     seeds = given_seeds or _default_seeds(course)
     check_runs(course, seeds)
+    say(err, runs_sentence(course, course_file, set_by=set_by))
     return _Work(submission, course, seeds, edited, solution)
 
 

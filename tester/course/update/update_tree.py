@@ -30,8 +30,8 @@ from tester.parts import part_of
 
 __all__ = ["register", "update_tree"]
 
-_DRIFT, _TREE = "tester.instructor.release.drift", "tester.instructor.release.students_tree"
-"""The modules that compare a lab with its course, and that warn about a course's files. Students lack them."""
+_DRIFT, _RELEASES = "tester.instructor.release.drift", "tester.instructor.release.write_release"
+"""The modules that compare a lab with its course, and that describe a course's files. Students lack them."""
 
 
 def update_tree(console: Console, *, folder: Path, dry_run: bool, restore: bool, course: Path | None = None) -> None:
@@ -53,8 +53,7 @@ def update_tree(console: Console, *, folder: Path, dry_run: bool, restore: bool,
         )
     marker = last_marker(folder)
     release = current_release(course, FULL_RUNS if marker is None else marker.default_runs)
-    # This needs the instructor's course, which the steps below replace with that of the tree.
-    about_course = [*importlib.import_module(_TREE).course_warnings(course, release.files)] if course else []
+    whole_release = release
     if marker is not None and COURSE not in release.files:
         release = _with_own_handouts(release, folder, marker)
     if is_small(folder):
@@ -65,13 +64,16 @@ def update_tree(console: Console, *, folder: Path, dry_run: bool, restore: bool,
     _check_version(folder, tree.files, release.files)
     changes = decide(release, tree.base, {**whole_tree(tree.files), **tree.files}, restore=restore)
     lines = [*report(tree, release, changes), *_course_warnings(folder, changes)]
+    if course is not None:
+        files = whole_release.with_marker(with_contents=False)
+        importlib.import_module(_RELEASES).describe_course(console, course, files, folder, recorded_in=folder)
     if not dry_run:
         apply(tree, release, changes)
     for line in lines:
         say(console, line)
     is_new = changes.written or changes.removed or changes.beside
     behind = [] if course else _behind_course(folder)
-    warn(console, *behind, *about_course)
+    warn(console, *behind)
     if not is_new and not behind:
         say(console, f"{folder} is up to date with the lab in {LAB}")
     elif is_new and dry_run:

@@ -9,7 +9,7 @@ import typer
 
 from tester.course.commands import PARTS, names
 from tester.instructor.platforms.classroom50 import write_autograder
-from tester.instructor.platforms.github import PLAIN_WORKFLOW, WORKFLOW, write_workflow
+from tester.instructor.platforms.github import PLAIN_WORKFLOW, WORKFLOW, runs_after_a_push, write_workflow
 
 __all__ = ["register"]
 
@@ -57,6 +57,7 @@ def github_command(
         "students who already have a lab get the workflow with `git pull`, or by using this lab's `tester update` on "
         "their own lab"
     )
+    typer.echo(runs_after_a_push(tree, names(parts), runs))
     _warn_of_others(tree, path)
 
 
@@ -92,6 +93,7 @@ def classroom50_command(
     """
     path = write_autograder(tree, out, parts=names(parts), runs=runs, minutes=minutes, force=force)
     typer.echo(f"wrote {path}; commit it to your organization's repository classroom50")
+    typer.echo(runs_after_a_push(tree, names(parts), runs))
     _warn_of_others(tree, path)
 
 
@@ -112,6 +114,7 @@ def classroom_command(
     path = write_workflow(tree, WORKFLOW, parts=names(parts), runs=runs, minutes=minutes, force=force)
     typer.echo(f"wrote {path}; commit it to the assignment's template repository")
     typer.echo("GitHub Classroom was retired on 2026-08-28: use `tester github` or `tester classroom50`", err=True)
+    typer.echo(runs_after_a_push(tree, names(parts), runs))
     _warn_of_others(tree, path)
 
 

@@ -11,18 +11,28 @@ from rich.console import Console
 
 from labrpc.base.output_paths import DASH_HELP, STDOUT, check_no_terminal, name_of, output_path, write_output
 from labrpc.errors import UsageError
+from tester.base.course_parts import active_course
 from tester.base.material import LABS
 from tester.base.text import some
 from tester.course.commands import WORKERS, on_os_error, say, warn
 from tester.course.commands import names as split
 from tester.course.rules.course_rules import Course, load_course
 from tester.course.rules.course_tests import check_course_tests
+from tester.course.rules.run_counts import FULL_RUNS
 from tester.engine.run_inputs import data_of_tests
 from tester.engine.worker_count import RUN_BYTES
 from tester.instructor.autograders.gradescope_run import RESERVE_S
-from tester.instructor.autograders.gradescope_zip import LEAST_MINUTES, AutograderSettings, autograder_zip, is_packed
+from tester.instructor.autograders.gradescope_zip import (
+    LEAST_MINUTES,
+    AutograderSettings,
+    autograder_zip,
+    had_full_runs,
+    is_packed,
+)
 from tester.instructor.cost_of_runs import cpu_seconds, with_runs
 from tester.instructor.course_defaults import with_course_defaults
+from tester.instructor.course_secret import guard_secret
+from tester.instructor.git_ignore import ignore_file
 from tester.instructor.platforms.gradescope import DEFAULT_BYTES, DEFAULT_CPUS, MOST_MINUTES
 from tester.instructor.semester_runs import runs_for_students
 
@@ -104,8 +114,9 @@ def gradescope_command(
     warn(console, *check_course_tests(course))
     semester = runs_for_students(course)
     rules = load_course(course, parts=names, runs=runs, default_runs=semester.default)
+    semester.announce(console, rules, course, "" if runs is None else "--runs")
     if runs is None:
-        warn(console, *semester.notes())
+        _warn_of_fewer_runs(console, rules, course, out)
     warn(console, *rules.unused)
     if rules.slip_days:
         raise UsageError(
@@ -118,6 +129,8 @@ def gradescope_command(
         write_output(out, content, must_be_whole=True)
         if out != STDOUT:
             out.chmod(0o600)
+    guard_secret(console, course, hidden_seed_file)
+    ignore_file(console, out, course)
     _say_time_needed(console, rules, minutes)
     if workers and workers * RUN_BYTES > DEFAULT_BYTES:
         warn(
@@ -135,6 +148,15 @@ def gradescope_command(
         text = "without a sandbox, a submission can read the secret and write its own result"
         warn(console, text)
     say(console, f"{name_of(out)}: {len(content) / 1e6:.1f} MB; it contains your secret, so show it to nobody")
+
+
+def _warn_of_fewer_runs(console: Console, rules: Course, course: Path, out: Path) -> None:
+    if rules.default_runs < FULL_RUNS and "runs" not in active_course() and had_full_runs(out):
+        warn(
+            console,
+            f"the previous {out} ran tests {FULL_RUNS} times by default; to keep that number, write "
+            f"`runs = {FULL_RUNS}` at the top of {course}, and repeat this command",
+        )
 
 
 def _say_time_needed(console: Console, course: Course, minutes: int) -> None:

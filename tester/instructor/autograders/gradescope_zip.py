@@ -24,6 +24,7 @@ from pathlib import Path
 
 from packaging.requirements import Requirement
 from packaging.utils import canonicalize_name
+from packaging.version import Version
 
 from labrpc.errors import UsageError
 from tester.base.course_parts import course_files
@@ -41,7 +42,7 @@ from tester.instructor.results.results_json import as_bytes, fault_json
 from tester.instructor.semester_runs import runs_for_students
 from tester.parts import PACKAGES
 
-__all__ = ["LEAST_MINUTES", "AutograderSettings", "autograder_zip", "is_packed"]
+__all__ = ["LEAST_MINUTES", "AutograderSettings", "autograder_zip", "had_full_runs", "is_packed"]
 
 LEAST_MINUTES = 3
 """The lowest time limit that is accepted. With less time, hardly anything would be graded."""
@@ -151,6 +152,19 @@ def _rules(course: Path) -> bytes:
     if runs_for_students(course).default == FULL_RUNS:
         return without_table(course, runs=FULL_RUNS)
     return without_table(course)
+
+
+def had_full_runs(file: Path) -> bool:
+    """Whether `file` is an autograder whose tests get `FULL_RUNS` by default, as all did up to version 0.7.0."""
+    if not file.is_file():
+        return False
+    try:
+        with zipfile.ZipFile(file) as archive:
+            version = Version(tomllib.loads(archive.read("raftlab/pyproject.toml").decode())["project"]["version"])
+            runs = tomllib.loads(archive.read("course.toml").decode("utf-8-sig")).get("runs")
+    except (OSError, KeyError, ValueError, zipfile.BadZipFile):
+        return False
+    return runs == FULL_RUNS or (runs is None and version < Version("0.8.0"))
 
 
 def is_packed(data_file: str) -> bool:

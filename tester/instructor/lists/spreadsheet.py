@@ -153,6 +153,11 @@ def parse_tables(
     """Does what `read_tables` does, given the file's content. With `is_exact`, a workbook's numbers are not rounded."""
     if is_workbook(data):
         sheet = read_workbook(path, data, is_exact=is_exact)
+        if sheet.others:
+            others = " or ".join(repr(plain(name)) for name in sheet.others)
+            expected += (
+                f"; only the first visible sheet is read, so if the list is on {others}, move that sheet to the front"
+            )
         table = _table(path, [("", iter(sheet.lines.items()))], is_header, expected)
         yield replace(table, other_sheets=sheet.others, numbers=sheet.columns)
         return

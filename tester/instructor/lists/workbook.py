@@ -15,6 +15,7 @@ from __future__ import annotations
 
 import io
 import warnings
+import zipfile
 from collections.abc import Iterator
 from dataclasses import dataclass
 from pathlib import Path
@@ -88,12 +89,26 @@ def read_workbook(path: Path, data: bytes, *, is_exact: bool = False) -> Sheet:
                 rows.setdefault(row, {})[column] = text
             others = tuple(sheet.title for sheet in rest if next(_cells(sheet, []), None))
     except Exception as error:  # openpyxl raises many kinds of error for a file that is not a workbook
+        if _is_strict(data):
+            raise UsageError(
+                f'{path} is in the format "Strict Open XML", which raftlab cannot read; in Excel, save it with the '
+                'file type "Excel Workbook" or "CSV UTF-8"'
+            ) from None
         raise UsageError(f"{path} cannot be read as an Excel workbook ({str(error)[:100]}); {how}") from None
     for area in merged:
         _repeat_in_rows(area, rows)
     columns = _columns_with_content(rows)
     lines = {row: [rows[row].get(column, "") for column in columns] for row in sorted(rows)}
     return Sheet(lines, columns, others)
+
+
+def _is_strict(data: bytes) -> bool:
+    """Whether `data` is in Excel's format "Strict Open XML", which has the same suffix, but other XML namespaces."""
+    try:
+        with zipfile.ZipFile(io.BytesIO(data)) as archive, archive.open("xl/workbook.xml") as workbook:
+            return b"http://purl.oclc.org/ooxml/spreadsheetml/main" in workbook.read(4096)
+    except Exception:  # the file is damaged, which the caller reports
+        return False
 
 
 def _repeat_in_rows(area: Any, rows: dict[int, dict[int, str]]) -> None:

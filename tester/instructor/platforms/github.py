@@ -21,6 +21,7 @@ from raftlab.labs import is_small_lab
 from tester.course.commands import on_os_error
 from tester.course.rules.course_rules import FILE, load_course
 from tester.course.rules.run_counts import FULL_RUNS
+from tester.course.rules.runs_sentence import runs_sentence
 from tester.course.submission.folders_and_archives import plain_name
 from tester.course.submission.submission_names import readable
 from tester.course.update.changes import WORKFLOWS
@@ -35,6 +36,7 @@ __all__ = [
     "WORKFLOW",
     "check_options",
     "owners_in",
+    "runs_after_a_push",
     "write_new",
     "write_workflow",
 ]
@@ -186,10 +188,24 @@ def check_options(tree: Path, parts: Sequence[str], runs: int | None, *, needs: 
     if not (is_small_lab(tree) or any(tree.glob(f"tester/**/{needs}"))):
         raise UsageError(f"the lab in {tree} is too old to report points to GitHub; run `tester update {tree}` first")
     course = load_course(tree / FILE if (tree / FILE).exists() else None, parts=parts)
-    if runs is None and default_runs_of(tree) == FULL_RUNS:
-        runs = _RUNS_IN_EARLIER_LABS
+    runs = runs or _fixed_runs(tree)
     options = ["--parts", ",".join(course.parts)] if parts else []
     return options if runs is None else [*options, "--runs", str(runs)]
+
+
+def runs_after_a_push(tree: Path, parts: Sequence[str], runs: int | None) -> str:
+    """Says how many times the tests run with the `check_options` for these arguments, and why."""
+    set_by = ""
+    if runs:
+        set_by = "--runs"
+    elif runs := _fixed_runs(tree):
+        set_by = f"the earlier version of raftlab that created {tree}"
+    file = tree / FILE if (tree / FILE).exists() else None
+    return f"after a push, {runs_sentence(load_course(file, parts=parts, runs=runs), file, set_by=set_by)}"
+
+
+def _fixed_runs(tree: Path) -> int | None:
+    return _RUNS_IN_EARLIER_LABS if default_runs_of(tree) == FULL_RUNS else None
 
 
 def write_new(path: Path, text: str, force: bool) -> Path:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterable, Mapping
 from pathlib import Path
 from typing import Annotated
@@ -16,10 +17,14 @@ from tester.course.commands import on_os_error, say, warn
 from tester.course.rules.course_rules import load_course
 from tester.course.update.handout_headers import HANDOUTS, handout_of
 from tester.instructor.course_defaults import with_course_defaults
-from tester.instructor.instructor_table import PAPERS
-from tester.instructor.printing.pages import GENERATOR, Pages
+from tester.instructor.course_stamp import Stamp, check_owner, stamp_of
+from tester.instructor.instructor_table import PAPERS, published_files
+from tester.instructor.printing.pages import ATTACHMENTS, GENERATOR, Pages, name_of, place_on_site
 from tester.instructor.printing.pdf_files import pdf_files, weasy_printer
+from tester.instructor.release.course_pages import course_pages
+from tester.instructor.release.own_files import ANSWERS, about_own_files
 from tester.instructor.release.page_checks import leaks_in_pages
+from tester.instructor.release.release_rules import load_manifest
 from tester.instructor.release.students_tree import course_warnings
 from tester.instructor.release.tree_checks import stop_if_wrong
 from tester.instructor.release.write_release import checked_tree
@@ -28,7 +33,7 @@ from tester.parts import PARTS
 
 __all__ = ["register"]
 
-_ANSWERS = "docs/teaching/answers"
+_STAMP = '<meta name="course" content="{} {}">'
 
 
 def register(app: typer.Typer) -> None:
@@ -52,10 +57,10 @@ def handouts_command(
 
     The website has the same pages as the lab that tester release writes, and
     starts at index.html. There is a PDF file for the handout of each part in your
-    course, and all.pdf contains all of them. Nothing in the folder reveals a
-    solution, so you can publish it. docs/teaching/handouts.md explains how to add
-    your own words. The command also tells you where the answers to the handouts'
-    questions are installed.
+    course, and all.pdf contains all of them. The command lists the files of yours
+    that are on the website, so read that list before you publish the folder.
+    docs/teaching/handouts.md explains how to add your own words. The command also
+    tells you where the answers to the handouts' questions are installed.
 
     In a folder with a course.toml, OUT is the folder handouts by default. For
     example:
@@ -68,23 +73,62 @@ def handouts_command(
     printer = weasy_printer() if pdf else None
     console, root = Console(highlight=False), reference_root().resolve()
     semester = runs_for_students(course)
+    if course is not None:
+        warn(console, *_check_owner(course, out))
     tree = checked_tree(root, course, semester.default)
-    warn(console, *course_warnings(course, tree), *semester.notes())
-    rules = load_course(course, parts=[*PARTS] if course is None else [])
-    pages = Pages(tree, rules.name, paper.lower())
+    warn(console, *course_warnings(course, tree))
+    rules = load_course(course, parts=[*PARTS] if course is None else [], default_runs=semester.default)
+    own_pages = course_pages(load_manifest(root), course)
+    pages = Pages(tree, rules.name, paper.lower(), [path for path in own_pages if not path.endswith(".md")])
     printed = _handouts_of(rules.parts, pages.files) if printer else []
-    files = {name: page.encode() for name, page in pages.site(printed).items()}
-    # The lab was checked as Markdown, in which marks can break up a line of code.
-    stop_if_wrong(
-        [*leaks_in_pages(root, files).values()], "nothing was printed, since students must not see these lines"
-    )
+    files = _checked_site(root, course, pages, printed)
     if printer:
         files |= pdf_files(pages, printed, printer)
     _write(out, files, earlier)
-    say(console, f"{out / 'index.html'}: a website with {len(pages.files)} pages, which you can publish")
+    for line in about_own_files(course, own_pages):
+        say(console, line)
+    semester.announce(console, rules, course)
+    say(
+        console,
+        f"{out / 'index.html'}: a website with {len(pages.files)} pages; checked: raftlab's pages contain no line "
+        "of the solution",
+    )
     if printer:
         say(console, f"{out / 'all.pdf'}: {len(printed)} handouts, each of which also has a PDF file of its own")
-    say(console, f"{place_of(root, _ANSWERS)}: the answers to the handouts' questions, which students do not get")
+    say(console, f"{place_of(root, ANSWERS)}: the answers to the handouts' questions, for you and your assistants")
+
+
+def _checked_site(root: Path, course: Path | None, pages: Pages, printed: list[str]) -> dict[str, bytes]:
+    """Returns the website's files by path. Raises `UsageError` if a page reveals the solution, or its name is taken."""
+    _check_names(pages.files)
+    site = pages.site(printed)
+    if course is not None:
+        site["index.html"] = site["index.html"].replace(GENERATOR, GENERATOR + _STAMP.format(*stamp_of(course)))
+    files = {name: page.encode() for name, page in site.items()}
+    published = {f"{name_of(path)}.html" for path in published_files(course)}
+    # The lab was checked as Markdown, in which marks can break up a line of code.
+    errors = [error for name, error in leaks_in_pages(root, files).items() if name not in published]
+    stop_if_wrong(errors, "nothing was printed, since students must not see these lines")
+    return files | {place_on_site(path): pages.tree[path] for path in pages.attachments}
+
+
+def _check_names(pages: Iterable[str]) -> None:
+    page_by_name = {"index": "the front page", "all": "all.pdf"}
+    for page in pages:
+        namesake = page_by_name.setdefault(name_of(page), page)
+        if namesake != page:
+            raise UsageError(f"{page} and {namesake} would have the same name on the website; rename your page")
+
+
+def _check_owner(course: Path, out: Path) -> list[str]:
+    """Raises `UsageError` if `out` has the handouts of another course file. Returns warnings."""
+    stamp = re.search(_STAMP.format(r"(\w+)", r"(\w+)"), _front_page(out))
+    return check_owner(course, Stamp(*stamp.groups()), f"the handouts in {out}", "handouts") if stamp else []
+
+
+def _front_page(out: Path) -> str:
+    with on_os_error(f"{out} cannot be read"):
+        return (out / "index.html").read_text("utf-8", "replace") if (out / "index.html").exists() else ""
 
 
 def _handouts_of(parts: Iterable[str], files: Iterable[str]) -> list[str]:
@@ -103,10 +147,11 @@ def _earlier_files(out: Path) -> list[Path]:
         raise UsageError(f"{out} is a file; name a folder")
     with on_os_error(f"{out} cannot be read"):
         found = [*out.glob("*.html"), *out.glob("*.pdf")]
-        front = (out / "index.html").read_text("utf-8", "replace") if out / "index.html" in found else ""
+        attachments = [*out.glob(f"{ATTACHMENTS}/**/*")]
+    front = _front_page(out)
     if found and GENERATOR not in front:
         raise UsageError(f"{out} has web pages or PDF files that might be overwritten; name another folder")
-    return [file for file in found if f'href="{quote(file.name)}"' in front]
+    return [file for file in (*found, *attachments) if f'href="{quote(file.relative_to(out).as_posix())}"' in front]
 
 
 def _write(out: Path, files: Mapping[str, bytes], earlier: Iterable[Path]) -> None:
@@ -115,4 +160,5 @@ def _write(out: Path, files: Mapping[str, bytes], earlier: Iterable[Path]) -> No
         for file in earlier:  # one that is no longer printed would keep its old deadline
             file.unlink()
         for name, content in files.items():
+            (out / name).parent.mkdir(parents=True, exist_ok=True)
             (out / name).write_bytes(content)

@@ -15,7 +15,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from html import escape, unescape
 from pathlib import Path
-from urllib.parse import quote, unquote
+from urllib.parse import quote
 
 from markdown_it import MarkdownIt
 from pygments import highlight
@@ -24,8 +24,11 @@ from pygments.lexers import get_lexer_by_name
 from pygments.util import ClassNotFound
 
 from tester.course.update.handout_headers import HANDOUTS, handout_of, title_of
+from tester.instructor.release.page_links import WEB_ADDRESS, target_of
 
-__all__ = ["END", "GENERATOR", "Pages", "light", "name_of"]
+__all__ = ["ATTACHMENTS", "END", "GENERATOR", "Pages", "light", "name_of", "place_on_site"]
+
+ATTACHMENTS = "files"
 
 GENERATOR = '<meta name="generator" content="tester handouts">'
 """Marks the pages that this module has made, so that a later command may replace them."""
@@ -42,8 +45,12 @@ _LONG_NAME_IN_A_CELL = re.compile(r"(?<=<td><code>)\w{45,}")
 _SHORT_COMMAND = re.compile(r"(?<!<td>)<code>(?=[^<\n]{0,70}</code>)(?=[^<]*--\w)")
 """Begins a command that has an option and fits into a line. A line break after "--" would look like a space."""
 
-_LINK = re.compile(r'<a href="([^"]+)"[^>]*>(.*?)</a>', re.DOTALL)
-_ADDRESS = re.compile(r"[a-z][a-z0-9+.-]*:|//")
+_LINK = re.compile(r'<a href="([^"]+)"[^>]*>(.*?)</a>', re.DOTALL | re.IGNORECASE)
+_TAG_WITH_ADDRESS = re.compile(
+    r"""<(?P<tag>\w+)(?P<before>(?:\s(?:[^<>"']|"[^"]*"|'[^']*')*?)??)\s(?P<name>href|src)\s*=\s*"""
+    r"""(?P<quote>["'])?(?P<address>(?(quote).*?|[^\s>]+))(?(quote)(?P=quote))""",
+    re.IGNORECASE,
+)
 
 
 @dataclass(frozen=True)
@@ -54,11 +61,13 @@ class Pages:
         tree: the lab's files, by path.
         course: the course's name, or "".
         paper: a size of paper in CSS, such as "a4".
+        attachments: the paths of the course's files that are no pages. The website has each at its `place_on_site`.
     """
 
     tree: Mapping[str, bytes]
     course: str
     paper: str
+    attachments: Sequence[str] = ()
 
     @property
     def files(self) -> list[str]:
@@ -69,6 +78,7 @@ class Pages:
     def site(self, printed: Sequence[str]) -> dict[str, str]:
         """Returns the website's files by name. Its front page links to the PDF files of the pages in `printed`."""
         addresses = {file: f"{quote(name_of(file))}.html" for file in self.files}
+        addresses |= {file: quote(place_on_site(file)) for file in self.attachments}
         site = {f"{name_of(file)}.html": self._on_the_web(file, addresses) for file in self.files}
         rows = {file: f'<a href="{addresses[file]}">{self._title(file)}</a>' for file in self.files}
         handouts = [f'{rows.pop(file)} (<a href="{quote(name_of(file))}.pdf">PDF</a>)' for file in printed]
@@ -76,6 +86,7 @@ class Pages:
             handouts.append('<a href="all.pdf">All of these as one PDF file</a>')
         further = f"<h2>Further pages</h2>{_list([*rows.values()])}" if printed else _list([*rows.values()])
         front = f"<h1>{self._heading}</h1>{self._version}{_list(handouts) if printed else ''}{further}"
+        front += self._list_of_attachments(addresses)
         return {"index.html": self._document(self._heading, front), **site}
 
     def on_paper(self, file: str, line_height: float) -> str:
@@ -102,6 +113,10 @@ class Pages:
     def _version(self) -> str:
         return f'<p class="of">raftlab {tomllib.loads(self.tree["pyproject.toml"].decode())["project"]["version"]}</p>'
 
+    def _list_of_attachments(self, addresses: Mapping[str, str]) -> str:
+        links = [f'<a href="{addresses[file]}">{escape(posixpath.basename(file))}</a>' for file in self.attachments]
+        return f"<h2>Files</h2>{_list(links)}" if links else ""
+
     def _title(self, file: str) -> str:
         """Returns a page's title as HTML without tags."""
         return re.sub(r"<[^>]*>", "", MarkdownIt().renderInline(title_of(file, self.tree[file].decode())))
@@ -123,25 +138,31 @@ class Pages:
         """Returns a page's text as HTML."""
         markdown = MarkdownIt("commonmark", {"highlight": _highlighted}).enable("table")
         markdown.add_render_rule("softbreak", lambda *_: " ")
-        # An instructor's comments are not meant for a public site.
+        # raftlab's own pages have comments for its tools.
         html = re.sub(r"<!--.*?-->", "", markdown.render(self.tree[file].decode()), flags=re.DOTALL)
-        html = re.sub(r'<img src="([^"]+)"', lambda found: self._picture(file, found), html)
+        html = _TAG_WITH_ADDRESS.sub(_with_address_first, html)
+        html = re.sub(r'<(?P<tag>\w+) src="(?P<address>[^"]+)"', lambda found: self._picture(file, found), html)
         html = _LINK.sub(links.rewritten, _with_code_fitted(html)) + links.notes()
         return html.replace("</h1>", f"</h1>{self._version}", 1)
 
     def _picture(self, file: str, found: re.Match[str]) -> str:
-        path = _target(file, found[1])
+        path = target_of(file, unescape(found["address"]))
         if path not in self.tree:  # it is on another site
             return found[0]
         content = self.tree[path]
         if path.endswith(".svg"):
             content = light(content.decode(errors="replace")).encode()
-        return f'<img src="data:{mimetypes.guess_type(path)[0]};base64,{base64.b64encode(content).decode()}"'
+        return f'<{found["tag"]} src="data:{mimetypes.guess_type(path)[0]};base64,{base64.b64encode(content).decode()}"'
 
 
 def name_of(file: str) -> str:
     """Returns the name, without a suffix, of the files that are made from a page: `2a`, or `guides-debugging`."""
     return file.removeprefix(f"{HANDOUTS}/").removeprefix("docs/").removesuffix(".md").replace("/", "-")
+
+
+def place_on_site(attachment: str) -> str:
+    """Returns a path in a folder of its own, so that a course's 2b.pdf does not clash with the printed handout."""
+    return f"{ATTACHMENTS}/{attachment.removeprefix('docs/')}"
 
 
 def light(svg: str) -> str:
@@ -191,10 +212,9 @@ def _with_anchor(heading: re.Match[str]) -> str:
     return f'<{heading[1]} id="{anchor}">{heading[2]}</{heading[1]}>'
 
 
-def _target(file: str, address: str) -> str:
-    """Returns the path in the lab to which a relative `address` in the page `file` leads."""
-    path = unquote(unescape(address).partition("#")[0])
-    return posixpath.normpath(posixpath.join(posixpath.dirname(file), path)) if path else file
+def _with_address_first(tag: re.Match[str]) -> str:
+    """Rewrites the start of a tag that an author has typed, such as `<img width=200 src='a.svg'`, as Markdown would."""
+    return f'<{tag["tag"]} {tag["name"].lower()}="{tag["address"]}"{tag["before"]}'
 
 
 class _Links:
@@ -211,9 +231,9 @@ class _Links:
 
     def rewritten(self, link: re.Match[str]) -> str:
         address, text = link[1], link[2]
-        if _ADDRESS.match(address):
+        if WEB_ADDRESS.match(address):
             return link[0] + self._mark(unescape(address), text) if self._is_on_paper else link[0]
-        path = _target(self._file, address)
+        path = target_of(self._file, unescape(address))
         if path in self._addresses:
             _, sign, anchor = address.partition("#")
             is_in_booklet = self._addresses[path].startswith("#")  # its headings have no anchors, because they repeat

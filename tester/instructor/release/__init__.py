@@ -7,6 +7,7 @@ mention a file, the release stops.
     students_tree.py  builds the tree in memory, from the given files, the skeletons and the templates in student/
     skeleton.py       makes a skeleton: a module of the reference solution without the code that students must write
     course_pages.py   finds the pages that a course replaces or adds
+    own_files.py      searches the course's own files for solutions and answers, and lists these files
     secret_tests.py   removes the tests that are graded but not released
     tree_checks.py    checks that the tree reveals nothing of the solution
     write_release.py  writes the tree to disk

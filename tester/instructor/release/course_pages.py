@@ -1,49 +1,66 @@
 """Finds the pages that a course has written itself. They lie beside course.toml, in the same layout as in a lab:
 
-    docs/handouts/2a.md, docs/grading.md            replace raftlab's page of that name
-    docs/handouts/2b-ours.md, 0-policy.md, 2b.png   are added to handout 2B or 0
+    docs/handouts/2a.md, docs/grading.md    replace raftlab's page of that name
+    docs/handouts/2b-ours.md, 0-policy.md   are added to handout 2B or 0
+    docs/handouts/7a.md                     is the handout of the course's own part 7A
+    docs/slides/week-1.pdf                  is released if a released page of the course links to it
 
 The folder may also hold the instructor's private notes, so any other file is not released, but named in a warning.
 """
 
 from __future__ import annotations
 
+import codecs
+import re
 from collections.abc import Collection, Iterator
 from pathlib import Path
 
-from labrpc.errors import UsageError
 from raftlab.labs import is_lab
-from tester.base.course_parts import FILE
-from tester.base.stored_files import decoded
+from tester.base.course_parts import FILE, course_files
 from tester.base.text import some
 from tester.course.commands import on_os_error
 from tester.course.update.handout_headers import HANDOUTS, handout_of
 from tester.course.update.marker import digest_of, marker_in
+from tester.instructor.release.page_comments import without_comments
+from tester.instructor.release.page_links import linked_paths
 from tester.instructor.release.release_rules import Manifest
-from tester.parts import LAB_PARTS, PACKAGES
+from tester.parts import PACKAGES, TABLE
 
 __all__ = ["course_pages", "page_warnings"]
 
-_OF_THE_LAB = {"0", *(part.name for part in LAB_PARTS)}
-"""The handouts to which a course can add pages here. The pages of its own parts are among `files_of_own_parts`."""
+_PAGE_OF_A_HANDOUT = re.compile(rf"{HANDOUTS}/[0-9][a-z]?(-[^/]*)?\.md")
 
 
 def course_pages(manifest: Manifest, course: Path | None) -> dict[str, bytes]:
-    """Returns the course's own pages and their pictures, by their path in the lab.
+    """Returns the pages of the active `course` without comments, and the files that they link to, by path in the lab.
 
     Raises:
-        UsageError: a file cannot be read, or a page is not UTF-8.
+        UsageError: a file cannot be read, or a page is not UTF-8 or does not close a comment.
     """
     if course is None:
         return {}
-    folder, released = course.parent, manifest.released()
-    if is_lab(folder):  # most of a lab's pages are raftlab's own, of some version
-        marker = marker_in(folder)
-        paths = [path for path in (marker.course_pages if marker else ()) if (folder / path).is_file()]
-    else:
-        paths = [path for path in _files(folder, "docs/**/*") if path in released or handout_of(path) in _OF_THE_LAB]
-    pages = {path: _content(folder / path) for path in paths}
-    return {path: content for path, content in pages.items() if not _is_copy(manifest, path, content)}
+    released = manifest.released()
+    available = _own_documents(course.parent)
+    queue = [path for path in available if path in released or _is_page_of_a_handout(path)]
+    pages = {}
+    for path in queue:  # the loop appends the files that it finds links to
+        content = _read(course.parent / path)
+        if path not in pages and not _is_copy(manifest, path, content):
+            pages[path] = without_comments(path, content)
+            queue += [target for target in linked_paths(path, pages[path]).values() if target in available]
+    return dict(sorted(pages.items()))
+
+
+def _own_documents(folder: Path) -> list[str]:
+    if not is_lab(folder):
+        return _files(folder, "docs/**/*")
+    marker = marker_in(folder)  # most of a lab's pages are raftlab's own, of some version
+    paths = [*(marker.course_pages if marker else ()), *course_files(HANDOUTS)]
+    return [path for path in paths if (folder / path).is_file()]
+
+
+def _is_page_of_a_handout(path: str) -> bool:
+    return bool(_PAGE_OF_A_HANDOUT.fullmatch(path)) and handout_of(path) in ("0", *TABLE)
 
 
 def page_warnings(manifest: Manifest, course: Path | None, tree: Collection[str]) -> Iterator[str]:
@@ -51,7 +68,7 @@ def page_warnings(manifest: Manifest, course: Path | None, tree: Collection[str]
     if course is None:
         return
     pages = course_pages(manifest, course)
-    if replaced := [path for path in pages if path in manifest.places]:
+    if replaced := sorted(pages.keys() & manifest.released()):
         yield (
             f"students get your version of {some(replaced, 20)}, so raftlab's corrections will not reach them there; "
             f"if you only want to add text, use the key `notice` in {FILE} instead"
@@ -59,8 +76,8 @@ def page_warnings(manifest: Manifest, course: Path | None, tree: Collection[str]
     used = {*pages, *(path for path in tree if path not in manifest.places)}
     if unused := [path for path in _meant_for_students(manifest, course.parent) if path not in used]:
         yield (
-            f"students do not get your {some(unused, 20)}; to hand out a page or a picture, name it after a handout, "
-            f"as in {HANDOUTS}/2a-notes.md or {HANDOUTS}/0-rules.md, in a course's folder outside the lab"
+            f"students do not get your {', '.join(unused)}; to hand out a file, put it below docs in a course's folder "
+            f"outside the lab, and link to it from a page such as {HANDOUTS}/2a-notes.md or {HANDOUTS}/0-rules.md"
         )
 
 
@@ -89,17 +106,9 @@ def _is_clutter(name: str) -> bool:
 
 
 def _is_copy(manifest: Manifest, path: str, content: bytes) -> bool:
-    return path in manifest.places and manifest.places[path].read_bytes() == content
-
-
-def _content(file: Path) -> bytes:
-    """Returns a picture as it is, and a page as UTF-8 with the line ends of raftlab's own pages."""
-    if file.suffix != ".md":
-        return _read(file)
-    try:
-        return decoded(_read(file)).replace("\r\n", "\n").encode()
-    except UnicodeDecodeError as error:
-        raise UsageError(f"{file} is not UTF-8 (byte {error.start}); save it as UTF-8") from None
+    """Whether `content` is raftlab's own file at `path`, even if an editor has changed its line ends or added a BOM."""
+    plain_content = content.removeprefix(codecs.BOM_UTF8).replace(b"\r\n", b"\n")
+    return path in manifest.places and manifest.places[path].read_bytes() in (content, plain_content)
 
 
 def _read(file: Path) -> bytes:

@@ -1,4 +1,4 @@
-"""Builds the students' files for what a course adds to the lab: public tests, handouts and skeletons.
+"""Builds the students' files for what a course adds to the lab: public tests and skeletons.
 
 A skeleton is made by removing the code that the instructor has marked as the solution:
 
@@ -93,7 +93,7 @@ def _own_release() -> _OwnRelease:
     given = {path: without_secret_tests(file) for path, file in course_files(LABS).items()}
     if folder is None:
         return _OwnRelease(given, {})
-    given |= _handouts(folder)
+    _check_handouts(folder)
     skeletons: dict[str, str] = {}
     removed: dict[str, list[str]] = {}
     for package in _own_packages():
@@ -112,14 +112,12 @@ def _own_release() -> _OwnRelease:
     return _OwnRelease(given | {path: text.encode() for path, text in skeletons.items()}, secret)
 
 
-def _handouts(folder: Path) -> dict[str, bytes]:
-    """Returns the course's handouts by their paths. Raises `UsageError` if one of its own parts has none."""
-    handouts = {path: file.read_bytes() for path, file in course_files(_HANDOUTS).items()}
+def _check_handouts(folder: Path) -> None:
+    """Raises `UsageError` if one of the course's own parts has no handout."""
     for part in TABLE.values():
         path = f"{_HANDOUTS}/{part.name.lower()}.md"
-        if part.folder and path not in handouts:
+        if part.folder and not (folder / path).is_file():
             raise UsageError(f"part {part.name} has no handout; write it in {folder / path}")
-    return handouts
 
 
 def _checked_modules_of(folder: Path, package: str) -> dict[str, tuple[str, list[str]]]:

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import ast
 import re
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from pathlib import PurePosixPath
 
 from labrpc.errors import UsageError
@@ -28,14 +28,19 @@ _NOTHING = re.compile(r"(?!)")
 """A pattern that never matches."""
 
 
-def check_tree(manifest: Manifest, tree: Mapping[str, bytes]) -> None:
+def check_tree(manifest: Manifest, tree: Mapping[str, bytes], courses_files: Collection[str] = ()) -> None:
     """Checks the tree for wrong files, leaked solution lines, and references to files that students do not get.
+
+    The paths in `courses_files` are left to `check_own_files`.
 
     Raises:
         UsageError: a check failed. The message lists the errors.
     """
     secret = secret_lines(manifest)
-    wrong = [*strangers(manifest, tree), *leaks(secret, tree), *mentions(manifest, tree), *missing_modules(tree)]
+    tree = {**tree, **dict.fromkeys(courses_files, b"")}
+    added_files = {*courses_files} - {*manifest.released()}
+    wrong = strangers(manifest, {file: tree[file] for file in tree.keys() - added_files})
+    wrong += [*leaks(secret, tree), *mentions(manifest, tree), *missing_modules(tree)]
     stop_if_wrong(wrong, "nothing was released, since the lab has errors")
 
 
@@ -143,7 +148,7 @@ def mentions(manifest: Manifest, tree: Mapping[str, bytes]) -> list[str]:
 
 def _withheld_names(manifest: Manifest, tree: Mapping[str, bytes]) -> set[str]:
     """Returns the paths and the dotted names of the files and folders that students do not get."""
-    left_out = manifest.of_kind("left_out")
+    left_out = {*manifest.of_kind("left_out")} - tree.keys()  # a course may have its own file at such a path
     folders = _folders_of(left_out) - _folders_of(tree)
     modules = {file.removesuffix(".py").replace("/", ".") for file in left_out if file.endswith(".py")}
     packages = {folder.replace("/", ".") for folder in folders}

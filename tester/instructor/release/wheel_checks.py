@@ -7,6 +7,7 @@ which somebody may have edited since.
 from __future__ import annotations
 
 from collections.abc import Mapping
+from pathlib import Path
 
 from labrpc.errors import UsageError
 from tester.base.course_parts import files_of_tests
@@ -15,6 +16,7 @@ from tester.base.text import some
 from tester.course.update.marker import MARKER, Marker, digest_of, read_marker
 from tester.course.update.students_wheel import Wheel
 from tester.engine.graded import secret_tests_in
+from tester.instructor.release.own_files import check_own_files, own_files, without_published
 from tester.instructor.release.own_parts import own_secret_lines
 from tester.instructor.release.release_rules import Manifest
 from tester.instructor.release.secret_tests import secret_tests_left
@@ -24,7 +26,7 @@ from tester.parts import LAB_PACKAGES, LAB_PARTS, course_folder, part_of
 __all__ = ["check_wheel"]
 
 
-def check_wheel(manifest: Manifest, wheel: Wheel) -> None:
+def check_wheel(manifest: Manifest, wheel: Wheel, course: Path | None = None) -> None:
     """Checks that the wheel has no solution line and no secret test, neither the project's nor the current course's.
 
     Raises:
@@ -42,9 +44,10 @@ def check_wheel(manifest: Manifest, wheel: Wheel) -> None:
             "edits reveal no solution of your own parts"
         )
     checked_before = own - edited.keys()  # these were checked when they were made
+    searched = without_published(course, files)
     wrong = [
-        *leaks(secret_lines(manifest), {file: files[file] for file in files.keys() - checked_before}),
-        *leaks(own_secret_lines(), edited),
+        *leaks(secret_lines(manifest), {file: searched[file] for file in searched.keys() - checked_before}),
+        *leaks(own_secret_lines(), without_published(course, edited)),
         *_secret_tests_among(files),
     ]
     stop_if_wrong(
@@ -52,6 +55,7 @@ def check_wheel(manifest: Manifest, wheel: Wheel) -> None:
         "no wheel was made, because the lab contains code that students must not see; delete the code that is listed "
         "below, or run `tester update`",
     )
+    check_own_files(manifest, course, own_files(manifest, files) | edited)
 
 
 def _edited_files(files: Mapping[str, bytes], marker: Marker) -> dict[str, bytes]:

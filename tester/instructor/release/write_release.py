@@ -14,12 +14,13 @@ from rich.console import Console
 
 from labrpc.errors import UsageError
 from tester.base.course_parts import FILE as COURSE
-from tester.base.course_parts import added_tests, files_of_tests, use_course
-from tester.base.material import is_test_data
+from tester.base.course_parts import files_of_tests, use_course
+from tester.base.material import SKELETON
 from tester.base.shell_words import quoted
 from tester.base.text import some
 from tester.clusters.run import reference_root
 from tester.course.commands import on_os_error, say, warn
+from tester.course.rules.course_rules import load_course
 from tester.course.rules.course_tests import check_course_tests
 from tester.course.rules.run_counts import DEFAULT_RUNS
 from tester.course.update.changes import WORKFLOWS
@@ -30,19 +31,20 @@ from tester.course.update.write_tree import write_tree
 from tester.engine.graded import secret_tests_in
 from tester.instructor.course_defaults import with_course_defaults
 from tester.instructor.course_secret import create_secret
-from tester.instructor.release.course_pages import course_pages
-from tester.instructor.release.own_parts import own_secret_lines
+from tester.instructor.course_stamp import about_other_lab
+from tester.instructor.instructor_table import without_table
+from tester.instructor.release.own_files import about_own_files, check_own_files, own_files, without_published
+from tester.instructor.release.page_comments import without_comments
 from tester.instructor.release.project_files import is_package
 from tester.instructor.release.pytest_marks import name_of
 from tester.instructor.release.release_rules import load_manifest
-from tester.instructor.release.students_data import students_data
 from tester.instructor.release.students_tree import Tree, course_warnings, make_tree
-from tester.instructor.release.tree_checks import check_tree, leaks, secret_lines, stop_if_wrong
+from tester.instructor.release.tree_checks import check_tree
 from tester.instructor.release.wheel_checks import check_wheel
-from tester.instructor.semester_runs import runs_for_students
-from tester.parts import LAB_PACKAGES, PACKAGES, TABLE, part_of
+from tester.instructor.semester_runs import SemesterRuns, runs_for_students
+from tester.parts import PACKAGES
 
-__all__ = ["check_place", "checked_tree", "register", "tree_for", "write_release", "write_tree"]
+__all__ = ["check_place", "checked_tree", "describe_course", "register", "tree_for", "write_release", "write_tree"]
 
 _AUTHOR = ("raftlab", "raftlab@localhost")
 """The (name, email) under which the release is committed if git has no user configured."""
@@ -77,16 +79,35 @@ def write_release(
         raise UsageError("--git needs git, which is not installed")
     semester = runs_for_students(course, out)
     tree = checked_tree(root, course, semester.default)
-    warn(console, *check_course_tests(course), *course_warnings(course, tree), *semester.notes())
-    packed = None if wheel is None else _checked_wheel(root, tree)  # if this check fails, nothing is written yet
-    write_tree(tree, out, earlier)
-    commit = _commit(out, {*earlier, *tree}) if git else ""
+    packed = None if wheel is None else _checked_wheel(root, tree, course)  # if this fails, nothing is written yet
+    warn(console, *check_course_tests(course))
+    describe_course(console, course, tree, out, semester.folder)
     if course is not None:
         create_secret(console, course, out)
+    write_tree(tree, out, earlier)
+    commit = _commit(out, {*earlier, *tree}) if git else ""
     _print_summary(console, tree, out, commit)
     if packed is not None and wheel is not None:
         _print_wheel_summary(console, packed.write(wheel))
     return 0
+
+
+def describe_course(console: Console, course: Path | None, tree: Tree, lab: Path, recorded_in: Path | None) -> None:
+    """Prints which of the course's files are in the checked `tree` and which stay back, and the numbers of runs.
+
+    Call it before `tree` is written into `lab`. `recorded_in` is the folder from which its default of runs comes.
+    """
+    marker = read_marker(tree[MARKER])
+    assert marker is not None
+    rules = load_course(course, default_runs=marker.default_runs)
+    warn(console, *course_warnings(course, tree), *about_other_lab(course, lab))
+    _list_own_files(console, course, tree)
+    SemesterRuns(marker.default_runs, recorded_in).announce(console, rules, course)
+
+
+def _list_own_files(console: Console, course: Path | None, tree: Tree) -> None:
+    for line in about_own_files(course, own_files(load_manifest(reference_root().resolve()), tree)):
+        say(console, line)
 
 
 def _check_folder_for_wheel(folder: Path) -> None:
@@ -97,7 +118,9 @@ def _check_folder_for_wheel(folder: Path) -> None:
 def _pack_earlier_release(console: Console, root: Path, out: Path, course: Path | None, wheel: Path) -> None:
     """Packs the release in `out`, with any edits, as a wheel into the folder `wheel`."""
     use_course(course)
-    path = _checked_wheel(root, _released_files(out)).write(wheel)
+    tree = _released_files(out)
+    cleaned = _cleaned_of_comments(root, out, tree)
+    path = _checked_wheel(root, tree | cleaned, course).write(wheel)
     renew = f"tester update {quoted(out)}"
     if course:
         renew += f" --course {quoted(course)}"
@@ -106,7 +129,22 @@ def _pack_earlier_release(console: Console, root: Path, out: Path, course: Path 
         f"the folder {out} already contains a released lab, which was packed into the wheel unchanged; to update "
         f"that lab, run: {renew}",
     )
+    if cleaned:
+        warn(
+            console,
+            f"the wheel has no comments in {', '.join(cleaned)}, but {out} keeps its comments until you update it",
+        )
+    _list_own_files(console, course, tree)
     _print_wheel_summary(console, path)
+
+
+def _cleaned_of_comments(root: Path, out: Path, tree: Tree) -> Tree:
+    """Returns the course's files that change when comments are removed. An edit or version 0.8.0 may have left some."""
+    files = own_files(load_manifest(root), tree)
+    cleaned = {path: without_comments(path, files[path]) for path in files if path.startswith("docs/")}
+    if COURSE in files:
+        cleaned[COURSE] = without_table(out / COURSE)
+    return {path: content for path, content in cleaned.items() if content != files[path]}
 
 
 def _check_rules_are_not_lost(out: Path, earlier: Collection[str], course: Path | None) -> None:
@@ -144,14 +182,18 @@ def _released_files(out: Path) -> Tree:
     return files
 
 
-def _checked_wheel(root: Path, tree: Tree) -> Wheel:
+def _checked_wheel(root: Path, tree: Tree, course: Path | None) -> Wheel:
     wheel = wheel_of(tree)
-    check_wheel(load_manifest(root), wheel)
+    check_wheel(load_manifest(root), wheel, course)
     return wheel
 
 
 def _print_wheel_summary(console: Console, path: Path) -> None:
-    say(console, f"{path}: the students' package; checked: it contains no line of the solution, and no secret test")
+    say(
+        console,
+        f"{path}: the students' package; checked: its tests include no secret test, and raftlab's files in it "
+        "contain no line of the solution",
+    )
     say(console, f"  pip install {quoted(path)} && tester new lab   # to try it as a student would")
 
 
@@ -164,27 +206,10 @@ def checked_tree(root: Path, course: Path | None = None, default_runs: int = DEF
     manifest = load_manifest(root)
     check_course_tests(course)
     tree = make_tree(manifest, course, default_runs=default_runs)
-    data, pages = students_data().given, course_pages(manifest, course)
-    ours = {file: tree[file] for file in tree if not (_is_courses_own(file) or file in data or file in pages)}
-    check_tree(manifest, ours | {file: b"" for file in pages if file in manifest.places})  # a replaced page is there
-    if pages:
-        wrong = leaks(secret_lines(manifest) | own_secret_lines(), pages)
-        stop_if_wrong(wrong, "nothing was released, because your pages would reveal solution code; reword these lines")
-    if added := {file: tree[file] for file in added_tests()} | data:
-        wrong = [*leaks(secret_lines(manifest), added), *leaks(own_secret_lines(), data)]
-        stop_if_wrong(
-            wrong,
-            "nothing was released, because your tests would reveal solution code; reword these lines of your tests",
-        )
+    courses_files = own_files(manifest, tree) if course else {}
+    check_own_files(manifest, course, courses_files)
+    check_tree(manifest, tree | without_published(course, {SKELETON: tree[SKELETON]}), courses_files.keys())
     return tree
-
-
-def _is_courses_own(file: str) -> bool:
-    """Whether `file` is one of the tests or belongs to one of the parts that the course has added."""
-    if file in added_tests():
-        return True
-    part = TABLE.get(part_of(file))
-    return file.partition("/")[0] in {*PACKAGES} - {*LAB_PACKAGES} or (part is not None and part.folder is not None)
 
 
 def check_place(root: Path, out: Path) -> None:
@@ -257,7 +282,7 @@ def _print_summary(console: Console, tree: Tree, out: Path, commit: str) -> None
     functions = _count(b"raise NotImplementedError(", tree, PACKAGES)
     tests = _count(b"\ndef test_", tree, ["tests"])
     say(console, f"{out}: {len(tree)} files, {functions} functions to write, {tests} graded tests")
-    say(console, "checked: the lab contains no line of the solution, and only files that are meant for students")
+    say(console, "checked: raftlab's files in the lab contain no line of the solution, and are meant for students")
     if secret := [name for file in files_of_tests() for name in secret_tests_in(file)]:
         say(console, f"secret tests, which are graded but not released: {', '.join(secret)}")
     if markers := tomllib.loads(tree["pyproject.toml"].decode())["tool"]["pytest"]["ini_options"].get("markers"):
@@ -267,12 +292,6 @@ def _print_summary(console: Console, tree: Tree, out: Path, commit: str) -> None
             f"the tests that have your own pytest marks ({marks}) are handed out to students; to hide a test, mark it "
             "with @pytest.mark.secret",
         )
-    if own := ", ".join(filter(_is_courses_own, tree)):
-        say(console, f"the lab also contains your course's files, without the lines marked as solution: {own}")
-    if (marker := read_marker(tree[MARKER])) and marker.course_pages:
-        say(console, f"the lab also contains your own pages and pictures: {', '.join(marker.course_pages)}")
-    if data := [*filter(is_test_data, tree)]:
-        say(console, f"the lab also contains the data files of your public tests: {some(data, 20)}")
     if commit:
         say(console, commit)
     say(
@@ -337,16 +356,17 @@ def release_command(
     the lab contains no line of the solution. It also checks that the lab refers
     to nothing that students do not have.
 
-    With --course, students get your grading rules in the file course.toml. When
+    With --course, students get your rules in course.toml, without comments. When
     they run tester check, it applies these rules. If you have added parts of your
     own in course.toml, students get those parts. They also get your tests from
     the folder tests/labs beside course.toml, with the data files that only public
     tests read (see docs/teaching/extending.md).
 
     The handouts show your course's name, deadlines, points, runs and notices, and
-    your pages in the folder docs beside course.toml are handed out too (see
-    docs/teaching/handouts.md). If course.toml names no source of seeds, the
-    command creates the file secret beside it, which tester grade needs.
+    your pages in the folder docs beside course.toml are handed out too, with the
+    files that they link to (see docs/teaching/handouts.md). The command lists all
+    the files of yours that students get. In a new course that names no source of
+    seeds, it creates the file secret, which tester grade needs.
 
     A test that is marked @pytest.mark.secret is graded but not released, so
     students learn only its name, its part and its points. A wrong mark, such as

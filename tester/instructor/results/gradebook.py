@@ -8,6 +8,7 @@ An instructor's own list is not reduced to an upload. It keeps its format, and o
 
 from __future__ import annotations
 
+import glob
 import itertools
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
@@ -32,6 +33,7 @@ from tester.course.commands import names as split
 from tester.course.commands import on_os_error, say, warn
 from tester.course.runs.scores import Scale
 from tester.instructor.course_defaults import with_course_defaults
+from tester.instructor.git_ignore import ignore_file
 from tester.instructor.intake.students_in_list import staff_warning, students_of
 from tester.instructor.lists.archives import zipped
 from tester.instructor.lists.own_list import CannotFill, OwnList
@@ -458,8 +460,17 @@ def gradebook_command(
         if copy := found.write_reports(feedback):
             warn(err, f"{feedback} was replaced; its previous content is now in {copy}")
         say(err, f"{name_of(feedback)}: {len(found.reports)} reports")
+        _keep_out_of_git(err, feedback, course)
+    if written.resolve() != gradebook.resolve():  # where the instructor's own list belongs is not for us to say
+        _keep_out_of_git(err, written, course)
     _print_remarks(err, found, missing_as_zero=missing_as_zero)
     raise typer.Exit(1 if found.left_out or written != out else 0)
+
+
+def _keep_out_of_git(err: Console, file: Path, course: Path | None) -> None:
+    """Makes git ignore a file with points, and the backups that `_write` has made of it."""
+    for private_file in (file, *sorted(file.parent.glob(f"{glob.escape(file.stem)}-before*"))):
+        ignore_file(err, private_file, course)
 
 
 def _check_name_of_feedback(feedback: Path, out: Path) -> None:

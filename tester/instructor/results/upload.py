@@ -28,7 +28,7 @@ from tester.instructor.term.renaming import apply_names
 from tester.instructor.term.roster import Student, Team
 from tester.instructor.term.slip_days import overspent
 from tester.instructor.term.teams import claim_work, default_group, read_teams, set_teams
-from tester.instructor.term.todays_rules import CourseFile, with_todays_rules
+from tester.instructor.term.todays_rules import CourseFile, check_course_file, with_todays_rules
 
 __all__ = ["Upload"]
 
@@ -55,11 +55,12 @@ class Upload:
         self._facts, known = Facts.load(store), CourseFile.load(store)
         self._path = course or known.find(self._out)
         self._file = known.after(self._path, self._out, parts if course else ())
+        about_file = check_course_file(store, course, self._file.parts)
         self.course, warnings = with_todays_rules(store, Course(stored.name, ()), self._path, self._file.parts)
         corrected = recall_shown(self._facts, store)
         self._on_pages = self._page_details()
         self._is_outdated = bool(corrected) or self.course.as_json() != stored.as_json()
-        self.notes = [*corrected, *warnings, *days_that_stay(self._facts, stored, self.course)]
+        self.notes = [*about_file, *corrected, *warnings, *days_that_stay(self._facts, stored, self.course)]
         if self._path is None and known.places:
             text = f"{known.places[-1]} is gone, so the rules and exceptions that `tester grade` last used still apply"
             self.notes.append(f"{text}; if the file has moved, give its new path with --course")

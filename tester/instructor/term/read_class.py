@@ -256,7 +256,7 @@ def _about_missing_times(course: Course, taken: Sequence[Taken]) -> list[str]:
     if course.late.percent_per_day and not any(owner_of(work.handed_in).system == "Canvas" for work in taken):
         warnings.append(
             "the penalty under [late] in course.toml is not applied: without --submitted or --late-by-commit "
-            "everybody counts as on time"
+            f"everybody counts as on time; the default for --submitted is {course.parts[0]}/late.csv, .xlsx or .json"
         )
     return warnings
 

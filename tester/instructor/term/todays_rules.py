@@ -18,11 +18,14 @@ import msgspec
 from tester.course.rules.course_rules import Course, TestRule, load_course
 from tester.course.runs.grades_database import Store
 from tester.engine.graded import graded_parts
+from tester.instructor.course_stamp import Stamp, check_owner, stamp_of
 from tester.instructor.term.facts import stored_course
 
-__all__ = ["CourseFile", "record_policies", "with_todays_rules"]
+__all__ = ["CourseFile", "check_course_file", "record_policies", "with_todays_rules"]
 
 _FACT = "course file"
+_STAMPS = "course stamps"
+"""The name of the stored fact {part: the `Stamp` of its course file}. Each part may have a file of its own."""
 _POLICIES = "policies"
 """The name of the stored fact {test: its policy when it was graded}. The stored rules follow each edit of the file."""
 
@@ -68,7 +71,31 @@ class CourseFile(msgspec.Struct):
         )
 
     def save(self, store: Store) -> None:
+        stamp_by_part = _stamps(store)
+        if path := self.find(store.path.parent):
+            stamp_by_part |= dict.fromkeys(self.parts, stamp_of(path))
+        store.set_fact(_STAMPS, json.dumps(stamp_by_part))
         store.set_fact(_FACT, msgspec.json.encode(self).decode())
+
+
+def check_course_file(store: Store, path: Path | None, governed: Collection[str]) -> list[str]:
+    """Checks that the course file at `path` may set the rules of the `governed` parts. Returns warnings.
+
+    Raises:
+        UsageError: another course file in the same folder has graded one of these parts.
+    """
+    warnings = []
+    for part, stamp in _stamps(store).items():
+        if path is not None and part in governed:
+            warnings += check_owner(path, stamp, f"the results of {part} in {store.path.parent}", "results")
+    return warnings
+
+
+def _stamps(store: Store) -> dict[str, Stamp]:
+    if stored := store.fact(_STAMPS):
+        return msgspec.json.decode(stored, type=dict[str, Stamp])
+    file = CourseFile.load(store)  # releases up to 0.8.0 recorded only where the last file was
+    return {part: stamp_of(file.find(store.path.parent) or Path(file.places[-1])) for part in file.parts}
 
 
 def with_todays_rules(

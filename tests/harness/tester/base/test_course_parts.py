@@ -17,7 +17,7 @@ from tester.course.update.update_tree import update_tree
 from tester.engine import code_fingerprint, graded
 from tester.engine.attempt import attempt
 from tester.instructor.release.own_parts import files_of_own_parts
-from tester.instructor.release.write_release import write_release
+from tester.instructor.release.write_release import checked_tree, write_release
 from tester.parts import LAB_PACKAGES, LAB_PARTS, PACKAGES, PARTS
 from tests.harness.conftest import ROOT
 from tests.harness.docs.documents import run
@@ -155,13 +155,12 @@ def test_a_class_outside_the_packages_is_the_tests_mistake(course):
 # ------------------------------------------------------------------ release
 
 
-def test_students_get_the_skeleton_the_tests_and_the_handout(course):
-    (course / "docs" / "handouts" / "7a-figure.png").write_bytes(b"\x89PNG")
+def test_students_get_the_skeleton_and_the_tests(course):
     for private in ("docs/handouts/7a.md~", "docs/handouts/answers.md", "quorum/notes.txt", "tests/labs/test_exam.py"):
         (course / private).write_text("private")
     use_course(course / "course.toml")
     files = files_of_own_parts()
-    assert files.keys() == {CODE, TESTS, HANDOUT, "docs/handouts/7a-figure.png"}
+    assert files.keys() == {CODE, TESTS}
     skeleton = files[CODE].decode()
     assert skeleton.count('raise NotImplementedError("7A: ') == 3
     assert [word for word in ("_ask_majority", "SOLUTION", "disk.save") if word in skeleton] == []
@@ -193,7 +192,7 @@ def test_a_part_that_cannot_be_released_safely_is_an_error(course, file, before,
         change(course / file, before, after)
     use_course(course / "course.toml")
     with pytest.raises(UsageError, match=complaint):
-        files_of_own_parts()
+        checked_tree(ROOT, course / "course.toml")
 
 
 def test_an_update_renews_the_courses_part_or_leaves_it_alone(course):

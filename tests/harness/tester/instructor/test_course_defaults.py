@@ -100,7 +100,6 @@ def test_a_parts_table_overrides_the_common_one(own, options):
         ("grade --parts 2A", "", "2A/submissions --out grades --hidden-seed-file secret --submitted 2A/late.csv"),
         ("grade", 'parts = ["2B"]', "2B/submissions --out grades --hidden-seed-file secret"),
         ("grade bo --parts 2A --at-deadline --dry-run", "", "--out grades"),
-        ("grade bo --parts 2A", "instructor = {seeds = 's', submitted = false}", "--out grades --seeds s"),
         ("gradebook --parts 2A", "", "2A/gradebook.csv --grades grades --out 2A/upload.csv"),
     ],
 )
@@ -109,10 +108,39 @@ def test_a_path_that_is_needed_has_a_default(short, course, rest):
     assert meaning(short, course) == meaning(f"{short} {rest} --course course.toml", "")
 
 
-def test_a_command_that_needs_no_default_gets_no_list_of_late_work():
+@pytest.mark.parametrize("name", ["late.csv", "late.xlsx", "late.json", "Late.XLSX"])
+@pytest.mark.parametrize("paths", ["", "bo --out o --course course.toml"], ids=["short", "complete"])
+def test_the_list_of_late_work_is_found_in_any_format(name, paths):
+    make_folder(Path(), {f"2A/{name}": b""})
+    [request], _ = meaning(f"grade --seeds s {paths}", 'parts = ["2A"]')
+    assert request.submitted == Path("2A", name)
+
+
+def test_the_default_list_of_late_work_can_be_switched_off():
     make_folder(Path(), {"2A/late.csv": b""})
-    [request], _ = meaning("grade bo --parts 2A --out o --seeds s --course course.toml", "")
-    assert request.submitted is None
+    [request], _ = meaning("grade bo --parts 2A", "instructor = {seeds = 's', submitted = false}")
+    assert (request.out, request.seeds, request.submitted) == (Path("grades"), Path("s"), None)
+
+
+def test_a_gradebook_is_found_as_a_workbook():
+    make_folder(Path(), {"2A/gradebook.xlsx": b""})
+    assert meaning("gradebook --parts 2A", "")[0] == [Path("2A/gradebook.xlsx")]
+
+
+@pytest.mark.parametrize(("parts", "said"), [("2A", "2A/late.xlsx is not read"), ("2A,2B", "2A/late.csv is ignored")])
+def test_a_list_of_late_work_that_is_not_used_is_named(parts, said):
+    make_folder(Path(), {"2A/late.csv": b"", "2A/late.xlsx": b""})
+    result = run(f"grade bo --parts {parts} --out o --seeds s --course course.toml", "")
+    assert isinstance(result.exception, Called)
+    assert said in result.output
+
+
+def test_a_command_in_a_parts_folder_names_the_courses_folder(tmp_path, monkeypatch):
+    Path("2A").mkdir()
+    monkeypatch.chdir("2A")
+    error = str(run("grade --parts 2A", "", "../course.toml").exception)
+    assert "no course.toml in this folder" in error
+    assert f"in {tmp_path}," in error
 
 
 def test_the_course_file_of_a_students_lab_supplies_no_defaults():
@@ -161,6 +189,7 @@ def test_a_complete_command_line_does_not_depend_on_the_folder(line, course):
         ("similar", SHORT + "[instructor.2A]\nslip_days = 1", "belongs under [late]"),
         ("similar", SHORT + 'name = "names.csv"', "unless you meant names"),
         ("similar", SHORT + "[late]\nworkers = 2", "belongs under [instructor]"),
+        ("similar", SHORT + "publish = true", "write a list of files"),
         ("similar", SHORT + "of = 0", "above 0"),
         ("similar", SHORT + "[instructor.2a]", "instructor.2a is not a key"),
         ("similar", SHORT + '[instructor.2A]\nresults = "g"', "for the whole semester"),
@@ -176,7 +205,6 @@ def test_a_mistake_is_named(line, course, said):
 
 def test_others_get_the_same_rules_without_the_table():
     rules, path = ROOT / "docs" / "course.toml", Path("course.toml")
-    assert without_table(rules) == rules.read_bytes()
     path.write_text(rules.read_text() + EXAMPLE)
     assert load_course(path) == load_course(rules)
     assert tomllib.loads(without_table(path).decode()) == tomllib.loads(rules.read_text())

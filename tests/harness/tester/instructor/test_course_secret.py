@@ -9,6 +9,7 @@ import pytest
 from rich.console import Console
 
 from tester.course.rules.seeds import read_secret
+from tester.course.update.marker import MARKER, marker_of
 from tester.instructor.course_secret import create_secret
 from tests.harness.own_pytest import run_tester
 from tests.harness.tester.course.handed_in import make_folder
@@ -58,6 +59,31 @@ def test_no_secret_is_created(rules, lab):
 )
 def test_a_secret_that_is_lost_after_a_grading_is_not_replaced(rules, used):
     make_folder(Path(), {used: b""})
-    assert "grading has begun" in create(rules)
+    assert "already has a secret" in create(rules)
     code, printed = run_tester("grade", "--parts", "2A")
     assert (code, "restore the secret" in printed, SECRET.exists()) == (2, True, False)
+
+
+@pytest.mark.parametrize("command", ["grade", "gradescope", "grade --hidden-seed-file secret"])
+def test_a_clone_is_told_to_fetch_the_secret(command):
+    create()
+    SECRET.unlink()
+
+    assert "already has a secret" in create(lab="elsewhere")
+    code, printed = run_tester(*command.split(), "--parts", "2A")
+
+    assert (code, "already has a secret" in printed, SECRET.exists()) == (2, True, False)
+
+
+@pytest.mark.parametrize("lab", ["lab", "elsewhere"])
+@pytest.mark.parametrize(("files", "is_created"), [({"course.toml": b""}, False), ({}, True)])
+def test_a_lab_that_was_released_for_the_course_shows_that_there_is_a_secret(lab, files, is_created):
+    make_folder(Path(), {f"{lab}/{MARKER}": marker_of([], files).text()})
+    create(lab=lab)
+    assert SECRET.exists() == is_created
+
+
+def test_a_second_secret_is_noticed():
+    create()
+    SECRET.write_text("0123456789abcdef")
+    assert "differs from the course's original secret" in create()

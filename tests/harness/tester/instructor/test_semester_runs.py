@@ -10,9 +10,12 @@ from pathlib import Path
 import pytest
 
 from tester.course.check import command as check
+from tester.course.rules.course_rules import load_course
 from tester.course.rules.run_counts import DEFAULT_RUNS
+from tester.course.rules.runs_sentence import runs_sentence
 from tester.course.runs.grades_database import Store
 from tester.course.update.marker import MARKER, default_runs_of, marker_of
+from tester.instructor.lists.archives import zipped
 from tester.instructor.platforms.github import check_options
 from tester.instructor.term.facts import stored_course
 from tests.harness.own_pytest import run_tester
@@ -113,4 +116,43 @@ def test_an_older_lab_keeps_20_runs_when_it_is_updated_or_released_again(tmp_pat
 
         lab = Path(command.split()[1])
         assert (code, default_runs_of(lab)) == (0, 20), printed
+        assert ("each test runs 20 times" in printed) == ("--course" in command)
         assert "Each test runs 20 times" in (lab / "docs/handouts/2a.md").read_text()
+
+
+@pytest.mark.parametrize(
+    ("rules", "said"),
+    [
+        ("", "tests run 4 times (raftlab's default)"),
+        ("", "20 times (the default for tests that depend on chance)"),
+        ("part.2A.runs = 1", "each test runs once (set by `runs` in"),
+        ("test.test_re_election.runs = 7", "1 test runs 7 times (set by `runs` in"),
+        ('policy = "fraction"', 'each test runs 20 times (the default for the policy "fraction")'),
+    ],
+)
+def test_each_number_of_runs_is_given_with_its_source(tmp_path, rules, said):
+    file = tmp_path / "course.toml"
+    file.write_text(rules)
+    assert said in runs_sentence(load_course(file, parts=["2A"]), file)
+
+
+@pytest.mark.parametrize("command", ["github", "classroom", "classroom50 --out out"])
+@pytest.mark.parametrize(("is_old", "said"), [(True, "3 times (set by the earlier"), (False, "4 times (raftlab's")])
+def test_an_autograder_for_github_names_its_runs(tmp_path, monkeypatch, command, is_old, said):
+    monkeypatch.chdir(tmp_path)
+    marked_lab(Path("lab"), is_old=is_old)
+    assert said in run_tester(*command.split(), "lab")[1]
+
+
+@pytest.mark.parametrize(("version", "is_warned"), [("0.7.0", True), ("0.8.0", False)])
+def test_gradescope_says_if_the_previous_autograder_made_more_runs(tmp_path, monkeypatch, version, is_warned):
+    monkeypatch.chdir(tmp_path)
+    Path("course.toml").write_text("")
+    Path("secret").write_text("0123456789abcdef")
+    previous = {"course.toml": b"", "raftlab/pyproject.toml": f'project.version = "{version}"'.encode()}
+    Path("autograder.zip").write_bytes(zipped(previous))
+
+    printed = run_tester("gradescope", "--parts", "2A")[1]
+
+    assert "4 times (raftlab's default)" in printed
+    assert ("`runs = 20`" in printed) == is_warned

@@ -104,6 +104,42 @@ def with_page(pages: Pages, text: str) -> Pages:
     return Pages({**pages.tree, OWN_PAGE: f"# Ours\n\n{text}\n".encode()}, "", "a4")
 
 
+@pytest.mark.parametrize("tag", ['<img width="9" src="{}">', "<IMG alt='a > b'\nSRC='{}'/>", "<img src={} width=9>"])
+def test_a_picture_in_html_is_embedded(pages, tag):
+    page = with_page(pages, tag.format("../figures/one_rpc.svg")).on_paper(OWN_PAGE, 1.4)
+    assert [target.partition(",")[0] for target in Links(page).targets] == ["data:image/svg+xml;base64"]
+
+
+@pytest.mark.exhaustive
+def test_a_file_is_on_the_website_while_a_page_links_to_it(course):
+    page = Path("docs/handouts/2b-ours.md")
+    page.write_text("<a class=x href='2b.pdf'>slides</a>")
+    Path("docs/handouts/2b.pdf").write_bytes(b"%PDF")
+
+    run_tester("handouts")
+    [target] = Links(Path("handouts/2b-ours.html").read_text()).targets
+    assert Path("handouts", target).read_bytes() == b"%PDF"
+
+    page.write_text("no slides")
+    run_tester("handouts")
+    assert not Path("handouts", target).exists()
+
+
+@pytest.mark.slow
+def test_another_course_file_does_not_replace_the_handouts(course):
+    Path("monday.toml").write_text("")
+    run_tester("handouts", "--no-pdf")
+    code, printed = run_tester("handouts", "--no-pdf", "--course", "monday.toml")
+    assert (code, "belong to course.toml" in printed) == (2, True)
+
+
+@pytest.mark.exhaustive
+def test_a_linked_page_does_not_replace_the_front_page(course):
+    make_folder(Path(), {"docs/handouts/0-ours.md": b"[a](../index.md)", "docs/index.md": b""})
+    code, printed = run_tester("handouts")
+    assert (code, "would have the same name" in printed) == (2, True)
+
+
 def test_on_paper_a_link_is_a_number_that_a_list_at_the_end_explains(pages):
     text = "[a](storms.md), [b](https://example.org/?x&y), [c](storms.md#top)"
     self_evident = "[above](#ours), [docs/rules.md](../rules.md), [part 2B](2b.md#requirements)"

@@ -1,0 +1,218 @@
+"""Nothing private in a course's folder reaches students, unless the instructor says so."""
+
+from __future__ import annotations
+
+import base64
+import gzip
+import html
+import json
+import re
+import shutil
+import subprocess
+import tomllib
+import zipfile
+from pathlib import Path
+
+import pytest
+
+from labrpc.errors import UsageError
+from tester.instructor.lists.archives import packed, zipped
+from tester.instructor.printing import command
+from tester.instructor.printing.pdf_files import Printout
+from tester.instructor.release.file_texts import FileTexts
+from tester.instructor.release.own_files import check_own_files
+from tester.instructor.release.release_rules import load_manifest
+from tests.harness.conftest import ROOT
+from tests.harness.own_pytest import run_tester
+from tests.harness.tester.course.handed_in import make_folder
+from tests.harness.tester.instructor.echo_course import SOLUTION, TESTS
+
+ANSWERS = (ROOT / "docs/teaching/answers/2a.md").read_bytes()
+RAFT = (ROOT / "raft/raft.py").read_bytes()
+
+# The word HUSH marks each private text.
+RULES = '''\
+# HUSH
+name = "PUBLIC #1"  # HUSH
+notice = """
+# no comment
+"""
+parts = [  # HUSH
+    "7A",
+]
+runs = 1
+late.percent_per_day = 10
+part.7A = {title = "an echo", packages = ["echo"], due = 2030-10-01T23:59:00Z}
+'''
+COMMENTS = "\n\n<!-- HUSH [a](7a-exam.pdf) -->\n\n% HUSH\n\n[//]: # (HUSH)\n\n[HUSH]: 2a_rubric.csv\n"
+SECRET_TEST = """
+
+# HUSH
+@pytest.mark.secret
+@part("7A", points=1)
+def test_more(solution_cluster):
+    expected = len(Path(__file__).with_name("more.json").read_text())  # HUSH
+    assert solution_cluster("echo:Server", 1).client("echo:Client").ask() == expected, "wrong"
+"""
+HANDED_OUT = {
+    "course.toml": RULES,
+    "docs/grading.md": f"# Ask us{COMMENTS}",
+    "docs/handouts/0-rules.md": f"---\nnote: HUSH\n---\n# Rules\n\n`[a](2a_rubric.md)`{COMMENTS}",
+    "docs/handouts/7a.md": f"# Echo\n\n[more][] <img width=9 src='7a.svg'>\n\n[more]: ../more.md{COMMENTS}",
+    "docs/handouts/7a.svg": '<svg xmlns="http://www.w3.org/2000/svg" width="9" height="9"><!-- HUSH --></svg>',
+    "docs/more.md": f"# More\n\n[back](handouts/7a.md), [data](<examples/week 1.csv>), [no](../secret){COMMENTS}",
+    "docs/examples/week 1.csv": "1,2",
+    "echo/__init__.py": SOLUTION.format(answer="1  # HUSH"),
+    "tests/labs/test_7a_echo.py": "from pathlib import Path\nimport pytest\n" + TESTS.format(part="7A") + SECRET_TEST,
+}
+NAMED = (
+    "README.md", "docs/plan.md", "docs/handouts/2a_rubric.csv", "docs/handouts/2a_rubric.md", "docs/handouts/2a.png",
+    "docs/handouts/7a-exam.pdf", "docs/handouts/7a-old.zip", "docs/handouts/0-grades.xlsx", "docs/examples/week 2.csv",
+    "echo/notes.txt", "raft/raft.py", "tests/labs/more.json", "tests/labs/notes.txt",
+)  # fmt: skip
+OTHERS = (
+    ".env", ".gitignore", "notes.txt", "monday.toml", "pytest.ini", "pyproject.toml", "conftest.py",
+    "tests/conftest.py", "docs/handouts/7a.md~", "docs/handouts/7a.md.bak", "docs/handouts/.7a.md.swp", "7A/notes.md",
+)  # fmt: skip
+FOR_GRADING = {
+    "secret": "HUSH-0123456789abcdef",
+    "exceptions.csv": "name,part,extension,reason\nann,7A,1,HUSH\n",
+    "7A/late.csv": "name,days_late,note\nann,2,HUSH\n",
+    "7A/gradebook.csv": "name,7A,note\nann,,HUSH\nbo,,\n",
+    "7A/submissions/ann/echo/__init__.py": SOLUTION.format(answer=2),
+    "7A/submissions/bo/echo/__init__.py": SOLUTION.format(answer="2  # HUSH"),
+}
+
+
+@pytest.fixture
+def course(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    files = HANDED_OUT | dict.fromkeys((*NAMED, *OTHERS), "# HUSH\n") | FOR_GRADING
+    make_folder(tmp_path, {path: text.encode() for path, text in files.items()})
+
+
+def succeed(line: str) -> str:
+    code, printed = run_tester(*line.split())
+    assert code == 0, printed
+    return printed
+
+
+def readable(file: Path) -> bytes:
+    if file.suffix == ".whl":
+        with zipfile.ZipFile(file) as wheel:
+            return b"\n".join(map(wheel.read, wheel.namelist()))
+    content = file.read_bytes()
+    if content.startswith(b"%PDF"):
+        return subprocess.run(["pdftotext", file, "-"], capture_output=True, check=True).stdout
+    return b"\n".join([content, *map(base64.b64decode, re.findall(rb'base64,([\w+/=]+)"', content))])
+
+
+def check_only_public(*patterns: str) -> None:
+    """Checks that the files of each pattern have the public mark, which shows that they were read, but no other."""
+    for pattern in patterns:
+        text_by_file = {file: readable(file) for file in Path().glob(pattern) if file.is_file()}
+        assert any(b"PUBLIC #1" in text for text in text_by_file.values()), pattern
+        assert [file for file, text in text_by_file.items() if b"HUSH" in text] == []
+
+
+def listed_in(printed: str) -> set[str]:
+    return set(re.findall(r"^  (.*?) \(no", printed, re.MULTILINE))
+
+
+@pytest.mark.slow
+def test_no_private_text_reaches_students_or_git(course, monkeypatch):
+    monkeypatch.setattr(command, "weasy_printer", lambda: lambda page: Printout(page.encode, end=1.0))
+
+    succeed("grade --workers 1 --allow-unsandboxed")
+    succeed("gradebook --parts 7A")
+    succeed("gradescope")
+    release = succeed("release --wheel wheels")
+    handouts = succeed("handouts")
+
+    check_only_public("lab/**/*", "wheels/*", "handouts/**/*", "handouts/*.pdf", "grades/submissions/ann/**/*")
+    assert tomllib.loads(Path("lab/course.toml").read_text()) == tomllib.loads(RULES)
+    assert listed_in(release) == HANDED_OUT.keys()
+    assert listed_in(handouts) == {path for path in HANDED_OUT if path.startswith("docs/")}
+    for printed in (release, handouts):
+        assert [path for path in NAMED if path not in printed] == []
+        assert "each test runs once (set by `runs` in course.toml)" in printed
+
+    subprocess.run(["git", "init", "-q"], check=True)
+    taken = subprocess.check_output(["git", "ls-files", "--others", "--exclude-standard"], text=True).splitlines()
+    assert {"course.toml", "seeds.fingerprint"} < {*taken}
+    assert [path for path in taken if path.startswith(("secret", "grades/", "autograder", "7A/upload"))] == []
+
+
+@pytest.mark.exhaustive
+@pytest.mark.skipif(not shutil.which("pdftotext"), reason="there is no pdftotext here: apt-get install poppler-utils")
+def test_no_private_text_is_in_the_real_pdf_files(course):
+    succeed("handouts")
+    check_only_public("handouts/*.pdf")
+
+
+@pytest.mark.exhaustive
+def test_the_wheel_of_an_edited_lab_is_cleaned_and_checked(course):
+    succeed("release")
+    make_folder(Path("lab"), {path: HANDED_OUT[path].encode() for path in ("course.toml", "docs/grading.md")})
+    succeed("release --wheel wheels")
+    check_only_public("wheels/*")
+
+    Path("lab/docs/handouts/2a.md").write_bytes(ANSWERS)
+    code, printed = run_tester("release", "--wheel", "wheels")
+    assert (code, "2a.md contains an answer" in printed) == (2, True)
+
+
+@pytest.mark.slow
+def test_answers_and_solutions_are_recognised_in_any_wrapping(tmp_path):
+    files = {
+        "docs/hints.txt": b" ".join(ANSWERS.upper().split()[20:45]),
+        "docs/utf-16.txt": ANSWERS.decode().encode("utf-16"),
+        "docs/word.docx": zipped({"word/document.xml": ANSWERS.replace(b" ", b" </w:t><w:t>")}),
+        "docs/notes.ipynb": json.dumps({"source": ANSWERS.decode().splitlines(keepends=True)}).encode(),
+        "docs/nested.png": zipped({"a": packed({"b": zipped({"c": RAFT})}, ".tar.xz")}),
+        "docs/code.html": html.escape(RAFT.decode()).replace(" ", "<b> </b>").encode(),
+        "tests/labs/cases.gz": gzip.compress(ANSWERS),
+        "echo/consensus.py": RAFT,
+    }
+    questions = {"docs/questions.md": (ROOT / "docs/handouts/2a.md").read_bytes()}
+    rules = tmp_path / "course.toml"
+
+    with pytest.raises(UsageError) as refusal:
+        check_own_files(load_manifest(ROOT), None, files | questions)
+
+    [advice] = re.findall(r"`(publish = .*?)`", str(refusal.value))
+    assert tomllib.loads(advice)["publish"] == sorted(files)
+    rules.write_text(f"[instructor]\n{advice}")
+    check_own_files(load_manifest(ROOT), rules, files | questions)
+
+
+@pytest.mark.exhaustive
+def test_an_instructor_can_publish_answers_and_solutions(course):
+    files = {"docs/handouts/2a-answers.md": ANSWERS + b"\n````\n" + RAFT + b"````\n", "echo/consensus.py": RAFT}
+    make_folder(Path(), files | {"course.toml": f"{RULES}instructor.publish = {[*files]}".encode()})
+
+    for line in ("release --wheel wheels", "handouts --no-pdf", "update lab --course course.toml"):
+        assert "2a-answers.md (not checked" in succeed(line)
+    assert Path("lab/echo/consensus.py").read_bytes() == RAFT
+    assert "Answers for part 2A" in Path("handouts/2a-answers.html").read_text(encoding="utf-8")
+
+
+def test_the_secret_is_recognised_in_an_archive(course):
+    files = {"docs/all.zip": zipped({"a": Path("secret").read_bytes()})}
+    with pytest.raises(UsageError, match="contain your secret"):
+        check_own_files(load_manifest(ROOT), Path("course.toml"), files)
+
+
+@pytest.mark.parametrize(
+    ("content", "is_complete"),
+    [
+        (zipped({"a": b"text"}), True),
+        (zipped({"a": b"text", "b": b"\x89PNG"}), False),
+        (zipped({"a": b"text"})[:-9], False),
+        (gzip.compress(b"text")[:-9], False),
+        (b"%PDF-1.7", False),
+    ],
+    ids=["texts", "a picture", "a truncated zip", "a truncated gzip", "pdf"],
+)
+def test_only_a_file_that_was_read_whole_counts_as_checked(content, is_complete):
+    assert FileTexts("file", content).is_complete == is_complete
