@@ -62,15 +62,16 @@ def check_own_files(manifest: Manifest, course: Path | None, files: Mapping[str,
     raftlabs_lines = secret_lines(manifest)
     courses_lines = own_secret_lines()
     page_by_phrase = _answer_phrases(manifest)
+    published = published_files(course)
     errors_by_path = {}
-    for path in sorted(files.keys() - published_files(course)):
+    for path in sorted(files.keys() - published):
         texts = texts_by_path[path]
         code_errors = _quoted_code(path, texts, raftlabs_lines, courses_lines)
         if code_errors:
             code_errors = leaks(raftlabs_lines | courses_lines, _page_as_written(course, path)) or code_errors
         if errors := [*_quoted_answers(texts, page_by_phrase), *code_errors]:
             errors_by_path[path] = errors
-    paths = ", ".join(f'"{path}"' for path in errors_by_path)
+    paths = ", ".join(f'"{path}"' for path in sorted({*published, *errors_by_path}))
     stop_if_wrong(
         [error for errors in errors_by_path.values() for error in errors],
         "nothing was handed out, because your files would reveal solution code or answers; remove the passages below, "

@@ -132,7 +132,7 @@ def _pack_earlier_release(console: Console, root: Path, out: Path, course: Path 
     if cleaned:
         warn(
             console,
-            f"the wheel has no comments in {', '.join(cleaned)}, but {out} keeps its comments until you update it",
+            f"only comments were left out of the wheel; {out} may still have some in {', '.join(cleaned)}",
         )
     _list_own_files(console, course, tree)
     _print_wheel_summary(console, path)

@@ -96,7 +96,7 @@ def test_a_class_gets_its_points_and_one_and_two_workers_find_the_same(folder, t
     assert "/3] student-000: 3 runs, all passed" in result.stderr, "whichever worker ends first"
     assert grade(students, out="alone", workers=1).exit_code == 0
     assert found("out") == found("alone")
-    assert not list((folder / "out").glob(".*"))
+    assert [file.name for file in (folder / "out").glob(".*")] == [".gitignore"]
     seeds = [fact[0].seed for fact in found("out")[2]]
     assert len(set(seeds)) == len({fact[0] for fact in found("out")[2]}), "each run has a seed of its own"
 

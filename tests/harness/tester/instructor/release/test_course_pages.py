@@ -66,7 +66,8 @@ def test_what_students_do_not_get_is_named(released):
 def test_an_update_without_the_course_keeps_its_words_and_names_its_new_pages(released, tmp_path, monkeypatch):
     monkeypatch.chdir(shutil.copytree(released[0], tmp_path / "course"))
     before = handouts_in(Path("lab"))
-    Path("docs/handouts/0-rules.md").write_text("# Rules\n")
+    Path("docs/handouts/0-rules.md").write_text("# Rules\n\n[slides](../slides/1.pdf)\n")
+    make_folder(Path(), {"docs/slides/1.pdf": b"%PDF"})
     Path("docs/handouts/2a.md").unlink()
 
     printed = run_tester("update", "lab")[1]
@@ -79,6 +80,7 @@ def test_an_update_without_the_course_keeps_its_words_and_names_its_new_pages(re
     after = handouts_in(Path("lab"))
     assert b"[Rules](0-rules.md)" in after["0.md"]
     assert after["2a.md"].startswith(b"# Part 2A")
+    assert Path("lab/docs/slides/1.pdf").exists()
 
 
 def test_a_lab_does_not_pass_for_a_course_that_has_replaced_every_page(released):
