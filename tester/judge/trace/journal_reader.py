@@ -278,7 +278,7 @@ class Reader:
                     message.receiver_term = trace.servers[message.target.rpartition(".")[2]].term or 0
                 trace.take(event, message.target)
             if message.method == INSTALL and not message.reply_to:
-                self._snapshots.received(message.target, getattr(message.body, "fields", {}).get("last_included_index"))
+                self._snapshots.received(message.target, getattr(message.body, "fields", {}))
             message.arrivals.append(event.at)
             message.arrival_orders.append(self._run_trace.events)
 
@@ -303,7 +303,7 @@ class Reader:
         applied = apply_msg(event.payload)
         index = applied.index
         if applied.is_snapshot:
-            source = self._snapshots.source_of(event.host, index)
+            source = self._snapshots.source_of(event.host, index, applied.content)
             note = self._note(event.at, event.host, "snapshot", f"{source.value} (index {index})", value=index)
             note.snapshot_source = source
         else:

@@ -24,6 +24,8 @@ from tester.judge.trace.run_elements import GRPC, Message
 __all__ = [
     "KINDS",
     "call_text",
+    "field_text",
+    "fields_beside_the_label",
     "fields_of",
     "kind_of",
     "label_of",
@@ -50,6 +52,7 @@ _MOST_OF_A_CALL = 100
 """The default limit on the length of a formatted call, including its arguments."""
 
 _MOST_OF_A_LABEL = 48
+_MOST_OF_A_FIELD = 24
 
 _LONG_NUMBER = 10**12
 """Numbers from this size on, such as random ids, are cut to four digits when they are nested in another value."""
@@ -66,6 +69,7 @@ _STORED = ("key", "value", "version")
 _MOST_ITEMS = 6
 """How many items of a list, tuple or dict, or log entries of a message, are shown."""
 
+_ANSWERS = {"vote_granted": ("vote yes", "vote no"), "success": ("ok", "refused")}
 _RAFT_KINDS = {VOTE: "vote", APPEND: "append", INSTALL: "snapshot"}
 
 
@@ -92,6 +96,33 @@ def label_of(message: Message, kind: str, most: int = _MOST_OF_A_LABEL) -> str:
     return shortened(label, most)
 
 
+def fields_beside_the_label(message: Message) -> dict[str, Any]:
+    """Returns the fields that `label_of` omits, for a message of the lab that is not one of the paper's."""
+    fields = message.body.fields if isinstance(message.body, Record) else {}
+    if message.reply_to:
+        # The `state` of a shard is too long for a label.
+        labelled_names = [*_STORED, "err", "state"] if message.method == "KV.freeze" else [*_STORED, "err"]
+        if answers := [name for name in _ANSWERS if type(fields.get(name)) is bool]:
+            labelled_names = [answers[0], "term"]
+        elif "err" not in fields:
+            labelled_names = list(fields)[:1]
+    elif _moves_a_shard(fields):
+        labelled_names = ["shard", "number", "state"]
+    else:
+        labelled_names = [name for name in _STORED if name in fields] or list(fields)[:1]
+    return {name: value for name, value in fields.items() if name not in labelled_names}
+
+
+def field_text(name: str, value: Any) -> str:
+    """Formats a field for a label, such as `txn=(3976…, 'k')`. A record loses its names, and a long list is counted."""
+    if isinstance(value, Record):
+        value = tuple(value.fields.values())
+    text = words([value])[1:-1]  # only a nested id is abbreviated
+    if len(text) > _MOST_OF_A_FIELD and isinstance(value, list | dict):
+        text = "<1 item>" if len(value) == 1 else f"<{len(value)} items>"
+    return f"{name}={shortened(text, _MOST_OF_A_FIELD)}"
+
+
 def _request_label(fields: dict[str, Any], name: str, kind: str, most: int) -> str:
     term = f", term {fields['term']}" if "term" in fields else ""
     if kind == "vote":
@@ -110,11 +141,11 @@ def _request_label(fields: dict[str, Any], name: str, kind: str, most: int) -> s
 
 
 def _reply_label(fields: dict[str, Any], name: str, kind: str, most: int) -> str:
-    for field, yes, no in (("vote_granted", "vote yes", "vote no"), ("success", "ok", "refused")):
+    for field, (yes, no) in _ANSWERS.items():
         if type(fields.get(field)) is bool:
             return f"{yes if fields[field] else no}, term {fields.get('term', '?')}"
     if "err" in fields:
-        return result_text(fields, most)
+        return result_text(fields, most, name)
     if kind == "snapshot":
         return f"snapshot received, term {fields.get('term', '?')}"
     return f"{name}: {words(next(iter(fields.values())))}" if fields else f"reply to {name}"
@@ -144,22 +175,35 @@ def _as_call(request: Message, most: int) -> str:
     return call_text(request.method.rpartition(".")[2], [] if body is None else args, most)
 
 
+def _moves_a_shard(fields: dict[str, Any]) -> bool:
+    return fields.keys() >= {"shard", "number"} and "key" not in fields
+
+
 def _request(name: str, fields: dict[str, Any], most: int) -> str:
-    if fields.keys() >= {"shard", "number"} and "key" not in fields:
+    if _moves_a_shard(fields):
         return shortened(f"{name}(shard {words(fields['shard'])}, number {words(fields['number'])})", most)
     stored = [fields[field] for field in _STORED if field in fields]
     return call_text(name, stored or list(fields.values())[:1], most) if fields else name
 
 
-def result_text(fields: dict[str, Any], most: int = _MOST_OF_A_CALL) -> str:
+def result_text(fields: dict[str, Any], most: int = _MOST_OF_A_CALL, method: str = "") -> str:
     """Formats a reply with these `fields`: its error, or else its result, such as `'7', version 4`."""
     if "err" in fields:
         text = member_name(fields["err"])
-        if text != "OK" or "value" not in fields:
+        if text != "OK" or not _has_read_a_key(fields, method):
             return text
         version = f", version {words(fields['version'])}" if "version" in fields else ""
         return _fitted(lambda longest: _top_level(fields["value"], longest) + version, most)
     return words(next(iter(fields.values()), None), most)
+
+
+def _has_read_a_key(fields: dict[str, Any], method: str) -> bool:
+    """If one class serves for all replies, each has a `value`. `method` is a name such as "get", or "" if unknown."""
+    if "value" not in fields:
+        return False
+    if fields["value"] or fields.get("version"):
+        return True
+    return method == "get" if method else fields.keys() <= {*_STORED, "err"}
 
 
 def fields_of(message: Message) -> tuple[str, tuple[str, ...], tuple[int | str, ...]]:

@@ -124,6 +124,12 @@ class Append(Exchange):
         """The range of its entries as text, such as "index 5 to 7"."""
         return f"index {self.first}" if self.first == self.last else f"index {self.first} to {self.last}"
 
+    @property
+    def is_refused(self) -> bool:
+        """Whether the reply says no. A snapshot's reply with an older term is neither `accepted` nor a refusal."""
+        fields = getattr(self.reply.body, "fields", {}) if self.reply is not None else {}
+        return not fields["success"] if "success" in fields else self.reply_term > self.term
+
     def added_fields(self) -> list[tuple[str, Any]]:
         """Returns the name and the value of each field that the student has added to the reply."""
         fields = getattr(self.reply.body, "fields", {}) if self.reply is not None else {}

@@ -24,21 +24,30 @@ class SnapshotSources:
 
     def __init__(self) -> None:
         self._has_saved_one: dict[str, bool] = {}
-        self._received: dict[str, set[int | None]] = defaultdict(set)
-        """server -> the indices of the snapshots that have reached it. None stands for an unreadable index."""
+        self._received: dict[str, set[tuple[int | None, int | None]]] = defaultdict(set)
+        """server -> the `_identity` of each snapshot that has reached it."""
 
     def booted(self, event: Booted) -> None:
         self._has_saved_one[event.host] = event.snapshot_size > 0
         self._received[event.host].clear()
 
-    def received(self, server: str, index: Any) -> None:
-        self._received[server].add(index if type(index) is int else None)
+    def received(self, server: str, fields: dict[str, Any]) -> None:
+        """Notes an InstallSnapshot request with these `fields`."""
+        data = max((value for value in fields.values() if isinstance(value, bytes)), key=len, default=None)
+        self._received[server].add(_identity(fields.get("last_included_index"), data))
 
-    def source_of(self, server: str, index: int | None) -> SnapshotSource:
+    def source_of(self, server: str, index: int | None, data: object) -> SnapshotSource:
         received = self._received[server]
-        if index is not None and index in received:
+        # The index alone is not enough, because a server may hand on its own old data with the leader's index.
+        identity = _identity(index, data)
+        if None not in identity and identity in received:
             return SnapshotSource.LEADER
         # Once any snapshot has arrived, the server may have handed it on with a wrong index.
         if self._has_saved_one.get(server) and not received:
             return SnapshotSource.DISK
         return SnapshotSource.UNKNOWN
+
+
+def _identity(index: object, data: object) -> tuple[int | None, int | None]:
+    """Returns a snapshot's index and the hash of its data. None stands for a value of the wrong type."""
+    return index if type(index) is int else None, hash(data) if isinstance(data, bytes) else None

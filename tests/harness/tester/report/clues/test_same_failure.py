@@ -112,21 +112,22 @@ def test_a_read_without_the_lock_in_a_later_call_is_a_clue_if_that_call_has_acte
 
 
 @pytest.mark.parametrize(
-    ("saved_bytes", "sent_index", "source"),
+    ("saved_bytes", "sent_index", "data", "source"),
     [
-        (9, None, SnapshotSource.DISK),
-        (9, 5, SnapshotSource.LEADER),
-        (0, 5, SnapshotSource.LEADER),
-        (9, 6, SnapshotSource.UNKNOWN),
-        (0, None, SnapshotSource.UNKNOWN),
+        (9, None, b"own", SnapshotSource.DISK),
+        (9, 5, b"state", SnapshotSource.LEADER),
+        (0, 5, b"state", SnapshotSource.LEADER),
+        (9, 5, b"own", SnapshotSource.UNKNOWN),
+        (9, 6, b"state", SnapshotSource.UNKNOWN),
+        (0, None, b"state", SnapshotSource.UNKNOWN),
     ],
 )
-def test_a_snapshot_comes_from_the_leader_or_the_disk_of_this_incarnation(saved_bytes, sent_index, source):
+def test_a_snapshot_comes_from_the_leader_or_the_disk_of_this_incarnation(saved_bytes, sent_index, data, source):
     story = Story()
     story.send("0", "1", INSTALL, **snapshot(1, 5))
     story.add(Stopped, "1", 1, "crash")
     story.add(Booted, "1", 2, 10, saved_bytes)
     if sent_index:
         story.send("0", "1", INSTALL, **snapshot(1, sent_index))
-    story.add(Applied, "1", encode(Record("ApplyMsg", {"snapshot_valid": True, "snapshot": b"", "snapshot_index": 5})))
+    story.add(Applied, "1", encode(Record("ApplyMsg", {"snapshot_valid": True, "snapshot": data, "snapshot_index": 5})))
     assert read(story.events).notes[-1].snapshot_source is source
