@@ -26,7 +26,7 @@ def compare(trace: RunTrace, verdict: Verdict, recorder: Recorder | None) -> lis
     if call := failed_grpc_call(trace, verdict):
         return [call]
     if recorder is None:
-        stuck = stuck_work(trace, verdict, dict.fromkeys(trace.servers, ()), SourceFacts({}), ())
+        stuck = stuck_work(trace, verdict, dict.fromkeys(trace.servers, ()), SourceFacts({}))
         return [stuck] if stuck else []
     seen, source = recorder.observations, SourceFacts(recorder.recording.sources)
     state = (
@@ -37,5 +37,5 @@ def compare(trace: RunTrace, verdict: Verdict, recorder: Recorder | None) -> lis
     waits = seen.waits()
     if verdict.breaks(CALLS_RETURN, ENDS_AFTER_KILL, HANDLERS_RETURN):
         waits = waits | {host: seen.dumps[host] for host in verdict.hosts[:1] if host in seen.dumps}
-    stuck = stuck_work(trace, verdict, waits, source, recorder.recording.changes)
+    stuck = stuck_work(trace, verdict, waits, source)
     return [finding for finding in (state, stuck) if finding is not None]

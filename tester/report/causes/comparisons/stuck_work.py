@@ -8,13 +8,11 @@ recognised by its code. For example, the thread that applies entries is the one 
 
 from __future__ import annotations
 
-import re
 from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
 from itertools import chain
 from typing import NamedTuple
 
-from labrpc.analysis.recording.recording import Change
 from labrpc.analysis.recording.thread_waits import Wait
 from labrpc.base.code_rules import CALLS_RETURN, ENDS_AFTER_KILL, HANDLERS_RETURN, NO_DEADLOCK, RUN_LIMIT
 from labrpc.base.host_names import group_of, host_title
@@ -32,7 +30,8 @@ from tester.judge.trace.raft_exchanges import VOTE, Append, Vote, pre_vote_term
 from tester.judge.trace.raft_run import RaftRun
 from tester.judge.trace.run_elements import RAFT, Message, Note, RunTrace
 from tester.report.causes.chain import Finding
-from tester.report.causes.comparisons.source_facts import SourceFacts, attribute_of
+from tester.report.causes.comparisons.source_facts import SourceFacts
+from tester.report.state.server_states import ServerStates, standing
 
 __all__ = ["stuck_work"]
 
@@ -47,9 +46,6 @@ _REPLICATES = ("AppendEntriesArgs",)
 _ELECTS = "RequestVoteArgs", "election_deadline", "uniform"
 """Names that reveal what a thread is for. For example, the election thread's code uses one of `_ELECTS`."""
 
-_COMMIT_INDEX = re.compile(r"_?commit(_?(index|idx))?", re.IGNORECASE)
-_ROLES = {"F": "a follower", "C": "a candidate", "L": "a leader"}
-
 _OF_RAFT = APPLIED_IN_TIME, CONVERGES, LEADER_IN_TIME, SAME_TERM, graded_rules.SENDS_AGAIN, graded_rules.SUBMIT_SUCCEEDS
 _OF_CALLS = (
     CALLS_RETURN,
@@ -62,21 +58,16 @@ _OF_CALLS = (
 
 
 def stuck_work(
-    trace: RunTrace,
-    verdict: Verdict,
-    waits: Mapping[str, Sequence[Wait]],
-    source: SourceFacts,
-    changes: Sequence[Change],
+    trace: RunTrace, verdict: Verdict, waits: Mapping[str, Sequence[Wait]], source: SourceFacts
 ) -> Finding | None:
     """Finds where work is stuck. Returns None if the verdict is not about progress, or if nothing looks stuck.
 
-    `waits` maps each host to the states of its threads at the end of the run. `changes` are the recorded changes of
-    the servers' fields, if there are any.
+    `waits` maps each host to the states of its threads at the end of the run.
     """
     is_progress = verdict.rule in RULES and RULES[verdict.rule].kind == "progress"
     if not (is_progress or verdict.breaks(graded_rules.RIGHT_COUNT, ENDS_AFTER_KILL)):
         return None
-    end = _EndOfRun(trace, verdict, waits, source, changes)
+    end = _EndOfRun(trace, verdict, waits, source)
     if verdict.breaks(NO_DEADLOCK, ENDS_AFTER_KILL):
         return next(end.longest_wait(), None)
     steps = [end.not_applied()]
@@ -100,7 +91,7 @@ class _Backlog(NamedTuple):
         last: its latest start, or the latest command or snapshot that it applied, whichever came last.
         append: the first message since `boot` by which the server showed or learned that `committed` is committed.
             It is None if the server has applied that index.
-        recorded: the latest change of the server's own commit index, if that field is known.
+        own_commit: the server's own commit index, if it was observed.
     """
 
     host: str
@@ -109,7 +100,7 @@ class _Backlog(NamedTuple):
     boot: Note | None
     last: Note | None
     append: Append | None
-    recorded: Change | None
+    own_commit: int | None
 
     @property
     def news(self) -> str:
@@ -124,7 +115,7 @@ class _Backlog(NamedTuple):
     @property
     def is_work_due(self) -> bool:
         """Whether an entry is left to apply that both the messages and the server's own field call committed."""
-        return self.applied < self.committed and not _is_below(self.recorded, self.applied + 1)
+        return self.applied < self.committed and not _is_below(self.own_commit, self.applied + 1)
 
     @property
     def has_only_loaded_a_snapshot(self) -> bool:
@@ -140,19 +131,15 @@ class _EndOfRun:
     """The state in which the run ended. Each public method examines one stage, and yields its best finding first."""
 
     def __init__(
-        self,
-        trace: RunTrace,
-        verdict: Verdict,
-        waits: Mapping[str, Sequence[Wait]],
-        source: SourceFacts,
-        changes: Sequence[Change],
+        self, trace: RunTrace, verdict: Verdict, waits: Mapping[str, Sequence[Wait]], source: SourceFacts
     ) -> None:
         self._trace = trace
         self._verdict = verdict
         self._waits = waits
         self._source = source
-        self._changes = changes
+        self._states = ServerStates(trace)
         self._run = RaftRun(trace)
+        # These two are inferred from messages. They choose what to examine, and are never told as a state.
         self._roles = {span.lane: span for span in trace.roles}
         self._progress = {progress.lane: progress for progress in trace.progress}
         down = {name for name, span in self._roles.items() if span.role == "-"}
@@ -186,8 +173,8 @@ class _EndOfRun:
             yield self._blocked_reader(backlog, reader)
         elif backlog.append is None:
             return
-        elif backlog.recorded is not None and _is_below(backlog.recorded, backlog.committed):
-            yield _stale_commit_index(backlog, backlog.append, backlog.recorded)
+        elif _is_below(backlog.own_commit, backlog.committed):
+            yield _stale_commit_index(backlog, backlog.append)
         elif not backlog.has_only_loaded_a_snapshot:  # that snapshot may include the entry
             yield self._idle_applier(backlog)
 
@@ -238,8 +225,7 @@ class _EndOfRun:
         role = self._roles[leader]
         term = role.term or 0
         if not self._is_old(role.start):
-            text = f"{host_title(leader)} has acted as leader of term {term} only since {seconds(role.start)}"
-            yield self._finding(text, self._thread(leader, _ELECTS), (role.order,))
+            yield from self._late_start(leader, term)
         progress = self._progress[leader]
         index = min(self._verdict.index or progress.last_index, progress.last_index)
         for peer in self._servers():
@@ -247,6 +233,16 @@ class _EndOfRun:
                 yield from self._not_acknowledged(leader, peer, term, index)
         if progress.commit_index < index:
             yield self._not_committed(leader, term, index)
+
+    def _late_start(self, leader: str, term: int) -> Iterator[Finding]:
+        for append in self._run.appends_by_leader.get((leader, term), [])[:1]:
+            request = append.message
+            text = f"{host_title(leader)} has sent AppendEntries in term {term} only since {seconds(request.sent)}"
+            yield self._finding(text, self._thread(leader, _ELECTS), (request.order,))
+
+    def _leader_title(self, host: str) -> str:
+        """A server that has sent AppendEntries may have stepped down since, without any message."""
+        return f"leader {host}" if self._states.at(host, self._trace.end).role == "L" else host_title(host)
 
     def _newest_leader(self) -> str | None:
         leaders = [host for host in self._servers() if self._roles[host].role == "L" and host in self._progress]
@@ -258,8 +254,8 @@ class _EndOfRun:
         if any(_acknowledges(append, index) for append in appends):
             return
         sender = self._thread(leader, _REPLICATES, peer)
-        text = f"{host_title(peer)} has not acknowledged index {index} to leader {leader}"
-        silence = f"{text}, but the leader has sent {host_title(peer)} no AppendEntries"
+        text = f"{host_title(peer)} has not acknowledged index {index} to {self._leader_title(leader)}"
+        silence = f"{text}, which has sent {host_title(peer)} no AppendEntries"
         if not appends:
             yield self._finding(f"{silence} in term {term}", sender)
             return
@@ -276,7 +272,7 @@ class _EndOfRun:
         # Messages show only what the leader has announced. Its own commit index may be higher.
         is_behind = _is_below(self._commit_index(leader), index)
         what = f"committed index {index}" if is_behind else f"announced the commit of index {index}"
-        text = f"leader {leader} has not {what}, which {len(replies)} of its followers acknowledged"
+        text = f"{self._leader_title(leader)} has not {what}, which {len(replies)} of its peers acknowledged"
         first_follower = next(iter(replies), None)
         return self._finding(text, self._thread(leader, _REPLICATES, first_follower), tuple(replies.values())[:1])
 
@@ -312,7 +308,7 @@ class _EndOfRun:
         granted = {vote.message.target for vote in own if vote.granted}
         text = (
             f"{host_title(request.source)} last asked for votes in term {term} at {seconds(request.sent)}, and "
-            f"{len(granted)} of {len(asked)} servers voted for it"
+            f"{len(granted)} of {len(asked)} servers answered yes"
         )
         return self._finding(text, self._thread(request.source, _ELECTS), (request.order,))
 
@@ -369,10 +365,13 @@ class _EndOfRun:
     def _without_requests(self, host: str, call: Wait) -> Iterator[Finding]:
         """Describes a call that has sent nothing. On a Raft server, such a call waits for the log, as `submit` does."""
         title = host_title(host)
-        if own := self._progress.get(host):
-            role = _ROLES.get(self._roles[host].role)
-            who = f"{title}, {role} according to its messages," if role else title
-            yield self._finding(f"{who} has applied {own.applied_index} of its {own.last_index} log entries", call)
+        if host in self._progress:
+            state = self._states.at(host, self._trace.end)
+            last = self._latest_note(host, "boot", "apply", "snapshot")
+            applied = f"up to index {last.value}" if last and last.kind != "boot" else "nothing since it started"
+            who = f"{title} ({standing(state)})" if state.role else title
+            log = f", and its log ends at index {state.log.last}" if state.log else ""
+            yield self._finding(f"{who} has applied {applied}{log}", call)
         yield self._finding(f"{title} has sent no request", call)
 
     def _answers_in_call(self, host: str, answers: Sequence[_Answer]) -> str:
@@ -418,17 +417,8 @@ class _EndOfRun:
                 return append
         return None
 
-    def _commit_index(self, host: str) -> Change | None:
-        """Returns the latest change of the commit index of `host`, or None unless exactly one field has such a name."""
-        latest: dict[str, Change] = {}
-        for change in self._changes:
-            if change.origin.host == host and change.origin.at <= self._trace.end:
-                if not change.field:
-                    latest.clear()
-                elif _COMMIT_INDEX.fullmatch(attribute_of(change.field)):
-                    latest[change.field] = change
-        numbers = [change for change in latest.values() if (change.value or "").isdecimal()]
-        return numbers[0] if len(numbers) == len(latest) == 1 else None
+    def _commit_index(self, host: str) -> int | None:
+        return self._states.at(host, self._trace.end).commit
 
     def _is_paused(self, host: str) -> bool:
         return any(
@@ -498,17 +488,17 @@ class _EndOfRun:
         return wait.holder is not None and self._trace.end - min(wait.origin.at, wait.holder.at) < _MOMENT_NS
 
 
-def _is_below(commit_index: Change | None, index: int) -> bool:
-    """Whether a server's `commit_index` was recorded, and is lower than `index`."""
-    return commit_index is not None and int(commit_index.value or 0) < index
+def _is_below(commit_index: int | None, index: int) -> bool:
+    """Whether a server's `commit_index` was observed, and is lower than `index`."""
+    return commit_index is not None and commit_index < index
 
 
 def _acknowledges(append: Append, index: int) -> bool:
     return append.accepted and append.last >= index
 
 
-def _stale_commit_index(backlog: _Backlog, append: Append, recorded: Change) -> Finding:
-    text = f"{host_title(backlog.host)} {backlog.news}, but its {attribute_of(recorded.field)} is {recorded.value}"
+def _stale_commit_index(backlog: _Backlog, append: Append) -> Finding:
+    text = f"{host_title(backlog.host)} {backlog.news}, but its commit index is {backlog.own_commit}"
     if append.message.target == backlog.host and append.reply:
         return Finding(text, (), (append.message.order, append.reply.order))
     return Finding(text, (), (append.message.order,))
@@ -517,6 +507,8 @@ def _stale_commit_index(backlog: _Backlog, append: Append, recorded: Change) -> 
 def _reply_in_words(append: Append) -> str:
     if append.accepted:
         return f"accepted index {append.last}"
+    if not append.is_refused:
+        return f"had term {append.reply_term}"
     if append.is_snapshot:
         return "refused a snapshot"
     return f"refused a request with prev_log_index {append.first - 1}"
