@@ -16,7 +16,7 @@ original expressions by their positions in the source.
 from __future__ import annotations
 
 import ast
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 
 from labrpc.hosts.code.instrument import call_node, makes_output
 from labrpc.hosts.code.recorded_lines import ENTER, key_of
@@ -38,12 +38,22 @@ def record_values(tree: ast.Module, original: ast.Module, file: str) -> ast.Modu
     return ast.fix_missing_locations(tree)
 
 
-def label_of(expression: ast.expr) -> str:
-    """Returns the name under which reports show the value of `expression`."""
+def label_of(expression: ast.expr, neighbours: Iterable[ast.expr] = ()) -> str:
+    """Returns the name under which reports show the value of `expression`.
+
+    The name has no `self.`, unless one of `neighbours` would then have the same name, as in `term > self.term`.
+    """
+    text = _text_of(expression)
+    label = text.replace("self.", "")
+    is_ambiguous = any(other != text and other.replace("self.", "") == label for other in map(_text_of, neighbours))
+    return text if is_ambiguous else label
+
+
+def _text_of(expression: ast.expr) -> str:
     named = expression.target if isinstance(expression, ast.NamedExpr) else expression
     if isinstance(named, ast.Call) and len(ast.unparse(named)) > 32:
         named = ast.Call(named.func, [ast.Name("…")], [])
-    return ast.unparse(named).replace("self.", "")
+    return ast.unparse(named)
 
 
 class _Values(ast.NodeTransformer):
@@ -130,13 +140,14 @@ def _recorded(statement: ast.stmt) -> Iterator[tuple[ast.expr, str, bool]]:
     """Yields (expression, label, is an operand) for each expression in `statement` whose value is to be recorded."""
     value = getattr(statement, "value", None)
     condition = getattr(statement, "test", value if isinstance(value, _CONDITIONS) else None)
-    if condition is not None:
-        yield from ((operand, label_of(operand), True) for operand in _operands(condition))
+    operands = [] if condition is None else list(_operands(condition))
+    neighbours = [*operands, *getattr(statement, "targets", ())]
+    yield from ((operand, label_of(operand, neighbours), True) for operand in operands)
     match statement:
         case ast.Return(ast.expr() as result) if not isinstance(result, ast.Constant):
             yield result, RESULT, False
         case ast.Assign([ast.Attribute() | ast.Subscript() as target], result) if not isinstance(result, ast.Constant):
-            yield result, label_of(target), False
+            yield result, label_of(target, operands), False
 
 
 def _operands(node: ast.expr) -> Iterator[ast.expr]:

@@ -138,6 +138,10 @@ class Code:
         return isinstance(self.node, ast.Return)
 
     @property
+    def saves(self) -> bool:
+        return "save" in self.calls or "save_async" in self.calls
+
+    @property
     def raises(self) -> bool:
         return isinstance(self.node, ast.Raise)
 

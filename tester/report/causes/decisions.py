@@ -32,6 +32,7 @@ from tester.judge.saved_first import OWN_VOTE_SAVED, TERM_SAVED
 from tester.judge.trace.raft_run import RaftRun
 from tester.judge.trace.run_elements import Message, RunTrace
 from tester.report.causes.chain import Finding
+from tester.report.causes.code_facts import uses_of
 from tester.report.causes.comparisons.source_facts import attribute_of
 from tester.report.causes.dependencies import Dependencies
 from tester.report.causes.guards import guards_of, last_whole_iteration
@@ -78,10 +79,26 @@ class Decisions:
         if verdict.breaks(SAME_COMMAND):
             return [self._write_of_the_entry(action), self._commit(action)]
         if verdict.breaks(IN_ORDER):  # the applying thread decides the order itself
-            return [action, _loose_hand_over(action), self._commit(action)]
+            return [action, self.overtaking_snapshot(action), _loose_hand_over(action), self._commit(action)]
         if verdict.breaks(SNAPSHOT_STATE, SNAPSHOT_AHEAD):
             return self._of_a_snapshot(action)
         return []
+
+    def overtaking_snapshot(self, action: Step | None) -> Step | None:
+        """If another thread gave the service a snapshot right before the entry of `action`, returns its step."""
+        if action is None or not self._verdict.breaks(IN_ORDER):
+            return None
+        notes = self._run.notes(action.of.trail.host, "boot", "apply", "snapshot")
+        earlier_notes = (note for note in notes if note.order < self._verdict.blamed_event)
+        previous = max(earlier_notes, key=lambda note: note.order, default=None)
+        if previous is None or previous.kind != "snapshot" or previous.order not in self._origins:
+            return None
+        step = self._graph.step_of(self._origins[previous.order])
+        if step is None or step.frame.thread == action.frame.thread:
+            return None
+        # That step has built the message, and a later one may hand it over.
+        rest_of_the_call = step.frame.steps[step.number : step.number + _FARTHEST]
+        return next((other for other in rest_of_the_call if "apply_ch" in uses_of(*other.code.inputs).names), step)
 
     def _of_a_snapshot(self, action: Step) -> list[Step | None]:
         """Returns the writes with which the server installed the snapshot, and those with which its leader got it."""

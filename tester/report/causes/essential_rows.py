@@ -23,7 +23,6 @@ __all__ = ["EssentialRows"]
 _LOCKING = frozenset({"acquire", "release"})
 _WAITING = frozenset({"join", "notify", "notify_all", "result", "set", "sleep", "wait", "wait_for"})
 """The methods of the standard library with which a thread waits, or wakes another thread."""
-_SAVING = frozenset({"save", "save_async"})
 
 
 class EssentialRows:
@@ -63,7 +62,7 @@ class EssentialRows:
         return call._replace(rows=rows or call.rows[-1:])
 
     def _is_essential(self, step: Step, shown: list[Step]) -> bool:
-        if _ends_a_shown_branch(step, shown):
+        if _ends_a_shown_branch(step, shown) or (self._is_about_saves and step.saves and _is_between(step, shown)):
             return True
         # It is a way out of the loop in which a thread waits.
         if step.decides and not self._named.isdisjoint(step.code.loops):
@@ -82,7 +81,7 @@ class EssentialRows:
 
     def _is_routine(self, path: list[Step]) -> bool:
         """Whether the first step of `path` locks, waits or saves to no purpose here. The others are its callers."""
-        if any(self._is_idle(step.code) for step in path):
+        if any(self._is_idle(step.code) or step.is_in_a_lock for step in path):
             return True
         if not self._keeps_waits and any(self._only_waits(step.code) or sets_a_timer(step) for step in path):
             return True
@@ -112,7 +111,7 @@ class EssentialRows:
     def _saves(self, frame: Frame) -> bool:
         """Whether the call is of a helper that only encodes the state and hands it to the persister."""
         body = self._source.body_around(frame.steps[0].code)
-        saving = [code for code in body if not _SAVING.isdisjoint(code.calls)]
+        saving = [code for code in body if code.saves]
         return bool(saving) and not any(code.changes for code in body if code not in saving)
 
 
@@ -129,6 +128,12 @@ def _reads_state(code: Code) -> bool:
     """Whether the statement uses its object or an argument's methods, unlike the usual line of a constructor."""
     read = (node.value for node in code.nodes if isinstance(node, ast.Attribute) and isinstance(node.ctx, ast.Load))
     return any(isinstance(owner, ast.Name) and owner.id in ("self", *code.parameters) for owner in read)
+
+
+def _is_between(step: Step, shown: list[Step]) -> bool:
+    """Whether the call of `step` has rows above and below it. Without `step`, the call would seem to lack it."""
+    numbers = [other.number for other in shown if other.frame is step.frame]
+    return min(numbers) < step.number < max(numbers)
 
 
 def _ends_a_shown_branch(step: Step, shown: list[Step]) -> bool:

@@ -121,17 +121,31 @@ class Excerpt:
                 self.add(result)
                 steps.append(result)
 
-    def add_jumps(self) -> None:
-        """Adds the `return`, `break` or `continue` that is all that a shown condition led to."""
+    def add_consequences(self) -> None:
+        """Adds the jump or the write with which the branch of a shown condition begins."""
         for step in list(self.steps):
-            jump = step.following
-            if jump is not None and jump.is_a_jump and (step.code.contains(jump.code) or step.has_raised):
-                self.add(jump)
+            first = step.following
+            if first is None or not (step.code.contains(first.code) or step.has_raised):
+                continue
+            seems_empty = step.decides and not any(step.code.contains(other.code) for other in self._of(step.frame))
+            if first.is_a_jump or (first.changes and seems_empty):
+                self.add(first)
+
+    def add_saves(self) -> None:
+        """Adds the saves between the shown steps of a call, because a reader would take them to be missing."""
+        for frame in dict.fromkeys(step.frame for step in self.steps):
+            shown_steps = self._of(frame)
+            for step in frame.steps[shown_steps[0].number : shown_steps[-1].number][-_FARTHEST:]:
+                if step.code not in self.codes and step.saves:
+                    self.add(step)
+
+    def _of(self, frame: Frame) -> list[Step]:
+        return sorted((step for step in self.steps if step.frame is frame), key=lambda step: step.number)
 
     def rows(self, frame: Frame | None = None, depth: int = 0) -> Iterator[Row]:
         """Yields the rows in the order of execution."""
         frame = frame or self.heading
-        for step in sorted((step for step in self.steps if step.frame is frame), key=lambda step: step.number):
+        for step in self._of(frame):
             yield Row(step, depth, self._turns.get((frame, step.code), {}))
             for callee in step.callees:
                 yield from self.rows(callee, depth + 1)

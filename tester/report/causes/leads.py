@@ -56,7 +56,8 @@ class Leads:
     def of_verdict(self, decisions: Sequence[Lead], findings: Sequence[Finding], clues: Sequence[Clue]) -> list[Lead]:
         points = self._points
         reactions = [step for finding in findings for step in points.fruitless_reaction(finding)]
-        first = [*decisions, *self.of_steps([*points.of_a_named_field(), *points.first_steps(clues), *reactions])]
+        named_steps = [*points.of_a_named_field(), *points.of_a_wrong_snapshot()]
+        first = [*decisions, *self.of_steps([*named_steps, *points.first_steps(clues), *reactions])]
         own, writers = self._writers([step for lead in first for step in _causing(lead)], first)
         _, of_guards = self._writers([step for lead in first for step in lead.steps], first)
         named = self.of_steps(points.named_by(findings), USUAL_CALLS)
@@ -66,7 +67,7 @@ class Leads:
         else:
             likeliest = self._likeliest(writers, USUAL_CALLS + 1) or self._likeliest(of_guards, USUAL_CALLS)
             found = [*first, *self._saves_before(first), *likeliest, *self._blamed(findings), *named, *undone]
-        others = [*own, *points.earliest_steps(), *(writer.step for writer in of_guards)]
+        others = [*own, *points.hanging_rpcs(), *points.earliest_steps(), *(writer.step for writer in of_guards)]
         return [*found, *self.of_steps(others, FEW_CALLS)]
 
     def _likeliest(self, writers: Sequence[Writer], most_calls: int) -> list[Lead]:
@@ -119,7 +120,7 @@ class Leads:
         conditions = [self._points.last_handler(), *self._reactions_to("snapshot")]
         if not has_a_lead:
             conditions += self._reactions_to("apply")
-        yield from (Lead(steps, USUAL_CALLS) for steps in conditions if steps)
+        yield from (Lead(steps, USUAL_CALLS) for steps in conditions if any(map(self._points.is_suspect, steps)))
         if not has_a_clue:
             yield from self.of_steps(self._points.of_the_disk(), USUAL_CALLS)
 

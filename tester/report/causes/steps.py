@@ -9,6 +9,7 @@ Each thread is parsed lazily, when one of its steps is first needed.
 from __future__ import annotations
 
 import ast
+import re
 import sys
 from bisect import bisect_left, bisect_right
 from functools import cached_property
@@ -18,6 +19,7 @@ from typing import Any
 
 from labrpc.analysis.recording.recording import Change, Origin
 from labrpc.analysis.recording.trail import MADE, Received, Seen, Trail, Woke, Yielded
+from labrpc.base.host_names import is_clerk
 from labrpc.hosts.code.recorded_lines import ENTER, LEAVE
 from labrpc.hosts.code.recorded_values import DECISION
 from tester.report.causes.code_facts import Code, CodeFacts
@@ -26,6 +28,7 @@ __all__ = ["ANY_ITEM", "Frame", "Step", "Steps", "Values"]
 
 ANY_ITEM = "<any item>"
 _LONGEST_REACTION = 200
+_METHOD_OF_A_LOCK = re.compile(r"\w*(Lock|Mutex)\.\w+")
 
 Values = dict[str, float | str | None]
 """Values that were recorded during a run, each under the label by which a report shows it, such as "voted_for"."""
@@ -112,6 +115,18 @@ class Step:
     def is_of_a_first_start(self) -> bool:
         """Whether the step built a server that had never run before. That gives every field the same first value."""
         return self.of.is_first and self.is_in_constructor
+
+    @property
+    def is_in_a_lock(self) -> bool:
+        """Whether the step is in a server's own class of locks, such as an `RWLock`. Part 3A's `Lock` is a clerk's."""
+        if is_clerk(self.of.trail.host) or not _METHOD_OF_A_LOCK.fullmatch(self.code.function):
+            return False
+        return not _METHOD_OF_A_LOCK.fullmatch(self.callers()[-1].code.function)  # or else the lock is the service
+
+    @property
+    def saves(self) -> bool:
+        """Whether the step hands state to the persister, itself or through a helper."""
+        return self.code.saves or any(step.saves for callee in self.callees for step in callee.steps)
 
     @property
     def following(self) -> Step | None:

@@ -49,6 +49,8 @@ def _last_writes(graph: Dependencies, users: Sequence[Step], is_suspect: Callabl
     waiting = list(hops)
     for question in islice(waiting, _MOST_QUESTIONS):  # the list grows while it is read
         for edge, answer in _answers(graph, question, is_suspect, is_a_user=question.step in users):
+            if answer.step.is_in_a_lock:
+                continue
             if edge is Edge.WAKER or (edge is Edge.FIELD and changes_state(answer.step)):
                 yield Writer(answer.step, hops[question])
             elif edge in _OF_VALUES and answer not in hops:
@@ -70,7 +72,7 @@ def _answers(
 
 def changes_state(step: Step) -> bool:
     """Whether `step` is a write that could have spoiled a field."""
-    if not step.code.changes:
+    if not step.code.changes or step.is_in_a_lock:
         return False
     if step.is_of_a_first_start:
         return _computes_a_setting(step)

@@ -2,60 +2,111 @@
 
 from __future__ import annotations
 
+import ast
 import re
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterator
 
-from labrpc.analysis.recording.recording import Change, ListEdit, Variable
+from labrpc.analysis.recording.recording import Change, ListEdit, Recording, Variable
 from labrpc.hosts.code.watched_names import VARIABLES
 from tester.report.causes.chain import Write
+from tester.report.causes.comparisons.source_facts import attribute_of
+from tester.report.causes.log_writes import is_change_of, log_write
 from tester.report.causes.shown_calls import Call
+from tester.report.causes.steps import Step
+from tester.report.state.server_states import ServerStates
 
-__all__ = ["writes_of"]
+__all__ = ["role_written_at", "writes_of"]
 
 _LONGEST = 44
-_UNREADABLE = re.compile(r"…|\d{10}")
-"""A value that has been cut, or a random ID."""
+_UNREADABLE = re.compile(r"…|\d{10}|bytes>")
+"""A value that has been cut, a random ID, or encoded data."""
 _FLOAT = re.compile(r"= -?\d+\.\d+")
 
 
-def writes_of(call: Call, attributes: Mapping[Variable, Sequence[str]]) -> tuple[Write, ...]:
-    """Returns the last change of each field by the rows of `call`. Cutting a list says more than refilling it.
+def writes_of(call: Call, recording: Recording, states: ServerStates) -> tuple[Write, ...]:
+    """Returns what the rows of `call` have changed. The most telling write comes last."""
+    log_writes = list(_log_writes(call, recording, states))
+    drawn_variables = _drawn_otherwise(call, recording, has_a_log_write=bool(log_writes))
+    write_by_field: dict[str, Write] = {}
+    cut_fields: set[str] = set()  # cutting a list says more than refilling it
+    for step, change in _changes_of(call):
+        if is_change_of(change, recording, *drawn_variables) or change.field in cut_fields:
+            continue
+        if _bears_on_the_failure(step, call) and (text := _described(change, step, recording)):
+            write_by_field[change.field] = Write(change.origin.at, step.code.site, text)
+            if change.edit is not None and change.edit.new_length < change.edit.old_length:
+                cut_fields.add(change.field)
+    writes = [*write_by_field.values(), *log_writes]
+    return tuple(sorted(writes, key=lambda write: write.site == call.anchor.code.site))
 
-    The write for which the call is shown comes last. `attributes` are those of the `Recording`.
-    """
-    writes: dict[str, Write] = {}
-    cut: set[str] = set()
+
+def _drawn_otherwise(call: Call, recording: Recording, *, has_a_log_write: bool) -> list[Variable]:
+    """Returns the variables whose changes by `call` belong to a row about the role or about the log."""
+    variables = [Variable.ROLE, Variable.TERM, Variable.LOG]
+    if has_a_log_write:
+        variables.append(Variable.SNAPSHOT)
+    if role_written_at(call, recording) and not call.anchor.changes:  # every new term changes the vote
+        variables.append(Variable.VOTE)
+    return variables
+
+
+def role_written_at(call: Call, recording: Recording) -> int:
+    """Returns when a row of `call` last changed the server's role or term, or 0."""
+    changes = (change for _, change in _changes_of(call))
+    times = (change.origin.at for change in changes if is_change_of(change, recording, Variable.ROLE, Variable.TERM))
+    return max(times, default=0)
+
+
+def _changes_of(call: Call) -> Iterator[tuple[Step, Change]]:
     for step in (row.step for row in call.rows):
-        for change in step.changes:
-            is_own = change.origin.stack[0] in step.code.sites and _is_worth_telling(change, attributes)
-            if is_own and change.field not in cut and (text := _described(change)):
-                writes[change.field] = Write(change.origin.at, step.code.site, text)
-                if change.edit is not None and change.edit.new_length < change.edit.old_length:
-                    cut.add(change.field)
-    return tuple(sorted(writes.values(), key=lambda write: write.site == call.step.code.site))
+        yield from ((step, change) for change in step.changes if change.origin.stack[0] in step.code.sites)
 
 
-def _is_worth_telling(change: Change, attributes: Mapping[Variable, Sequence[str]]) -> bool:
-    if change.value is None or _FLOAT.search(change.text):  # a float is the deadline of a timer
+def _log_writes(call: Call, recording: Recording, states: ServerStates) -> Iterator[Write]:
+    for step, change in _changes_of(call):
+        is_new = is_change_of(change, recording, Variable.LOG) and not step.is_in_constructor
+        if is_new and (write := log_write(step, change, recording, states)):
+            yield write
+
+
+def _bears_on_the_failure(step: Step, call: Call) -> bool:
+    """If a call is shown for one write, its other writes are innocent. So are those that only rebuild a server."""
+    if step.is_in_a_lock:
         return False
-    # The diagram shows these by its changes of role, by the terms on its arrows, and by the entries that are applied.
-    name = _name_of(change)
-    is_role_or_term = name in (*attributes.get(Variable.ROLE, ()), *attributes.get(Variable.TERM, ()))
-    return not is_role_or_term and VARIABLES.get(name) != "last_applied"
+    return step is call.anchor or not (call.anchor.code.changes or step.is_in_constructor)
 
 
-def _name_of(change: Change) -> str:
-    return change.field.rpartition(".")[2]
-
-
-def _described(change: Change) -> str:
+def _described(change: Change, step: Step, recording: Recording) -> str:
     """Quotes the change if it is short. Returns "" if no short text would tell a reader anything."""
-    name, edit = _name_of(change), change.edit
-    if edit is not None and edit.old_length != edit.new_length:
-        return _resized(name, edit)
-    if len(change.text) <= _LONGEST and not _UNREADABLE.search(change.text):
-        return change.text
-    return "" if edit is None else f"overwrites {name}[{edit.first}]"
+    name, edit = attribute_of(change.field), change.edit
+    # A float is the deadline of a timer, and the diagram has rows for the entries that are applied.
+    if change.value is None or _FLOAT.search(change.text) or VARIABLES.get(name) == "last_applied":
+        return ""
+    if edit is None:
+        return _if_readable(change.text)
+    return _edited(change, edit, step, is_of_raft=bool(recording.states) and step.code.file.startswith("raft/"))
+
+
+def _edited(change: Change, edit: ListEdit, step: Step, *, is_of_raft: bool) -> str:
+    """A list of a Raft gets no lengths or positions, because it may be a second form of the log."""
+    name = attribute_of(change.field)
+    if edit.old_length != edit.new_length:
+        return "" if is_of_raft else _resized(name, edit)
+    if _assigns(step, name):
+        return _if_readable(f"{name} = {change.value}")
+    if text := _if_readable(change.text) or _if_readable(f"{name} = {change.value}"):
+        return text
+    return "" if is_of_raft else f"overwrites {name}[{edit.first}]"
+
+
+def _if_readable(text: str) -> str:
+    return text if len(text) <= _LONGEST and not _UNREADABLE.search(text) else ""
+
+
+def _assigns(step: Step, name: str) -> bool:
+    """Whether the statement gives the attribute `name` a new value, instead of changing the old value."""
+    attributes = (node for node in step.code.nodes if isinstance(node, ast.Attribute))
+    return any(node.attr == name and isinstance(node.ctx, ast.Store) for node in attributes)
 
 
 def _resized(name: str, edit: ListEdit) -> str:

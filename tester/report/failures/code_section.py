@@ -34,6 +34,8 @@ def code_lines(chain: Sequence[Link], width: int, *, colour: bool = False) -> It
         file = _file_of(link.site or link.lines[0].site)
         yield from _heading(number, link, console)
         for line in link.lines:
+            if line.gap:
+                yield Text(f"{'…':>{_MARGIN - 1}} {line.gap}", "dim")
             if _file_of(line.site) != file:
                 file = _file_of(line.site)
                 yield Text(f"{'':{_MARGIN}}{_safe(file)}", "dim")

@@ -8,7 +8,9 @@ from __future__ import annotations
 
 from collections.abc import Collection, Iterator, Sequence
 
-from tester.judge.trace.run_elements import Message, Note
+from labrpc.base.host_names import is_clerk
+from tester.judge.trace.payload_decoding import err_of
+from tester.judge.trace.run_elements import Call, Message, Note
 from tester.report.causes.chain import Link
 from tester.report.story.draft import Draft
 from tester.report.story.events import Kind, StoryEvent
@@ -22,6 +24,8 @@ def add_shown_calls(draft: Draft, links: Sequence[Link], deciding: Collection[st
     """Adds the events of `links`, which are numbered from 1. `deciding` are the sites of the failure's decision."""
     for number, link in enumerate(links, 1):
         free = [event for event in _events_of(draft, link, deciding) if not event.call]
+        free = free or [event for event in _change_of_role(draft, link) if not event.call]
+        _add_passed_on_snapshot(draft, link)
         if free:
             free[0].call = number
         elif number == 1:
@@ -30,7 +34,7 @@ def add_shown_calls(draft: Draft, links: Sequence[Link], deciding: Collection[st
 
 def _events_of(draft: Draft, link: Link, deciding: Collection[str]) -> Iterator[StoryEvent]:
     """Adds the events of one call. Yields them in the order in which they should get its number."""
-    if any(line.site == draft.verdict.place for line in link.lines):  # the call has raised the exception
+    if link.is_failing:
         yield from (event for event in draft.events if event.is_failure and event.host == link.host)
     made = _made(draft, link)
     if made is not None and made.is_failure:
@@ -49,7 +53,20 @@ def _made(draft: Draft, link: Link) -> StoryEvent | None:
     # Almost every call saves, so a save is told only if the verdict is about it.
     if isinstance(element, Note) and element.kind == "save" and link.event not in draft.verdict.events:
         return None
+    if isinstance(element, Call) and element.name == "commit":
+        _add_each_phase(draft, element)
     return draft.add_event(link.event)
+
+
+def _add_each_phase(draft: Draft, commit: Call) -> None:
+    """Adds the last successful request of each method. A transaction's decision is neither its first nor its last."""
+    request_by_method = {}
+    for request in draft.attempts(commit):
+        reply = draft.reply_to(request)
+        if request.method != "KV.get" and reply is not None and reply.arrivals and err_of(reply.body) == "OK":
+            request_by_method[request.method] = request
+    for request in request_by_method.values():
+        draft.add_exchange(request)
 
 
 def _handled(draft: Draft, link: Link) -> list[StoryEvent]:
@@ -58,11 +75,43 @@ def _handled(draft: Draft, link: Link) -> list[StoryEvent]:
         return []
     arrow = draft.add_exchange(message, link.arrival, is_decisive=True)
     arrived_at = message.arrivals[message.arrival_orders.index(link.arrival)]
-    if link.decided_at - arrived_at <= LATE_NS:
+    if is_clerk(link.host) or link.decided_at - arrived_at <= LATE_NS:
         return [arrow]
     # The server may have changed its role in the meantime, which is a classic source of bugs.
     text = f"handles {label(message, draft.trace.messages.get(message.reply_to), Detail(term=True))}"
     return [draft.note(Kind.ACTION, link.decided_at, link.host, text)]
+
+
+def _add_passed_on_snapshot(draft: Draft, link: Link) -> None:
+    """Adds the request with the snapshot that the call applies or installs, if another thread has received it."""
+    if link.arrival:
+        return
+    snapshot_indices = set(_snapshot_indices(draft, link))
+    for append in reversed(draft.run.appends_to(link.host)):
+        has_arrived = any(at <= link.at for at in append.message.arrivals) and append.message.order <= draft.last
+        if append.is_snapshot and append.last in snapshot_indices and has_arrived:
+            draft.add_exchange(append.message)
+            return
+
+
+def _snapshot_indices(draft: Draft, link: Link) -> Iterator[int]:
+    """Yields the index of a snapshot that the call has applied, or up to which it has dropped the log."""
+    element = draft.element(link.event)
+    if isinstance(element, Note) and element.kind == "snapshot":
+        yield element.value
+    write_times = {write.at for write in link.changes}
+    for old, new in draft.states.changes(link.host):
+        if new.at in write_times and new.log and (old.log is None or new.log.first > old.log.first):
+            yield from (new.log.first - 1, new.log.first)  # some logs keep the snapshot's last entry
+
+
+def _change_of_role(draft: Draft, link: Link) -> list[StoryEvent]:
+    """Adds the change of role or term that the call has made. It is observed when the server's step ends."""
+    if not (link.role_written_at and draft.states.has_roles):
+        return []
+    period = range(link.role_written_at, min(link.role_written_at + LATE_NS, draft.end) + 1)
+    changes = [change for change in draft.role_changes if change.host == link.host and change.at in period]
+    return [draft.add(change.event()) for change in changes[:1]]
 
 
 def _change(draft: Draft, link: Link, deciding: Collection[str], *, has_failed: bool) -> list[StoryEvent]:

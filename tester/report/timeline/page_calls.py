@@ -56,6 +56,8 @@ def _site_of(number: int, link: Link) -> str:
 def _lines(link: Link, file: str) -> Iterator[Markup]:
     """Yields the statements of `link`, whose heading names `file`, and names each other file that it enters."""
     for line in link.lines:
+        if line.gap:
+            yield tag("li", tag("span", f"… {line.gap}", class_="values"))
         if _file_of(line.site) != file:
             file = _file_of(line.site)
             yield tag("li", tag("span", file, class_="values"))

@@ -263,5 +263,5 @@ class LostWrite:
 def test_the_timeline_of_a_lost_write_has_the_restart_that_lost_it(tmp_path, client):
     report = report_of(LostWrite(f"memory:{client}"), "memory", MEMORY, tmp_path)
     timeline = told(report.story)
-    assert "0 restarts" in timeline, timeline
+    assert "[2] 0 restarts" in timeline, timeline
     assert "1 restarts" not in timeline

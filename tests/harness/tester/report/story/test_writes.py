@@ -2,16 +2,20 @@
 
 from __future__ import annotations
 
+import ast
 from types import SimpleNamespace
 
 import pytest
 
 from labrpc.analysis.recording.fields import Fields
 from labrpc.analysis.recording.plain_values import PlainValues
-from labrpc.analysis.recording.recording import Change, ListEdit, Origin
+from labrpc.analysis.recording.recording import Change, ListEdit, Log, Origin, Recording, ServerState, Variable
+from tester.judge.trace.run_elements import RunTrace
 from tester.report.causes.chain import Write
+from tester.report.causes.log_writes import log_text
 from tester.report.causes.shown_calls import Call, Row
 from tester.report.causes.writes import writes_of
+from tester.report.state.server_states import ServerStates
 
 SITE = "raft/raft.py:7"
 
@@ -68,12 +72,23 @@ def change(name, value, items="", edit=None, *, at=5, site=SITE) -> Change:
     return Change(Origin(at, "0", "main", (site,), 0, 0), f"Raft.{name}", value, items, edit)
 
 
+def step(*changes: Change, site=SITE, source="pass", is_in_constructor=False):
+    nodes = list(ast.walk(ast.parse(source)))
+    code = SimpleNamespace(file="raft/raft.py", site=site, sites=[site], changes=changes, nodes=nodes)
+    return SimpleNamespace(changes=changes, code=code, is_in_a_lock=False, is_in_constructor=is_in_constructor)
+
+
+def writes_by(anchor, *other_steps, states=()) -> tuple[Write, ...]:
+    recording = Recording(attributes={Variable.ROLE: ["role"], Variable.TERM: ["current_term"]}, states=list(states))
+    call = Call(anchor, [Row(each, 0, {}) for each in (anchor, *other_steps)], anchor)
+    return writes_of(call, recording, ServerStates(RunTrace()))
+
+
 def writes(*changes: Change) -> tuple[Write, ...]:
-    step = SimpleNamespace(changes=changes, code=SimpleNamespace(site=SITE, sites=[SITE]))
-    return writes_of(Call(step, [Row(step, 0, {})]))
+    return writes_by(step(*changes))
 
 
-LONG = "log[2] = Entry(term=1, command='a rather long command')"
+LONG = "jobs[2] = Entry(term=1, command='a rather long command')"
 
 
 @pytest.mark.parametrize(
@@ -81,10 +96,10 @@ LONG = "log[2] = Entry(term=1, command='a rather long command')"
     [
         (change("commit_index", "4"), "commit_index = 4"),
         (change("next_index", "[1, 4]", "next_index[1] = 4", ListEdit(1, 2, 2)), "next_index[1] = 4"),
-        (change("log", "[…]", LONG, ListEdit(2, 2, 3)), "log grows: length 2 → 3"),
-        (change("log", "[…]", LONG, ListEdit(1, 5, 1)), "log shrinks: length 5 → 1"),
-        (change("log", "[…]", LONG, ListEdit(2, 5, 3)), "log[2:] is replaced; length 5 → 3"),
-        (change("log", "[…]", LONG, ListEdit(2, 3, 3)), "overwrites log[2]"),
+        (change("jobs", "[…]", LONG, ListEdit(2, 2, 3)), "jobs grows: length 2 → 3"),
+        (change("jobs", "[…]", LONG, ListEdit(1, 5, 1)), "jobs shrinks: length 5 → 1"),
+        (change("jobs", "[…]", LONG, ListEdit(2, 5, 3)), "jobs[2:] is replaced; length 5 → 3"),
+        (change("jobs", "[…]", LONG, ListEdit(2, 3, 3)), "overwrites jobs[2]"),
     ],
 )
 def test_a_write_is_quoted_if_it_is_short_and_described_otherwise(made, text):
@@ -109,20 +124,51 @@ def test_a_write_that_would_tell_the_reader_nothing_is_left_out(made):
 
 
 def test_a_list_that_is_cut_and_then_refilled_is_told_by_the_cut():
-    told = writes(change("log", "[…]", LONG, ListEdit(4, 6, 4)), change("log", "[…]", LONG, ListEdit(4, 4, 5), at=6))
-    assert told == (Write(5, SITE, "log shrinks: length 6 → 4"),)
+    told = writes(change("jobs", "[…]", LONG, ListEdit(4, 6, 4)), change("jobs", "[…]", LONG, ListEdit(4, 4, 5), at=6))
+    assert told == (Write(5, SITE, "jobs shrinks: length 6 → 4"),)
 
 
-def test_the_write_for_which_a_call_is_shown_comes_last():
-    def step(site, made):
-        return SimpleNamespace(changes=[made], code=SimpleNamespace(site=site, sites=[site]))
+@pytest.mark.parametrize(
+    ("anchor", "is_in_constructor", "texts"),
+    [
+        (step(), False, ["voted_for = 1"]),
+        (step(), True, []),
+        (step(change("commit_index", "4")), False, ["commit_index = 4"]),
+        (step(change("role", "LEADER")), False, []),
+    ],
+)
+def test_a_write_is_not_told_at_a_start_or_if_its_call_is_shown_for_another(anchor, is_in_constructor, texts):
+    site = "raft/raft.py:90"
+    later = step(change("voted_for", "1", site=site), site=site, is_in_constructor=is_in_constructor)
 
-    wrong = step(SITE, change("commit_index", "4"))
-    later = step("raft/raft.py:90", change("voted_for", "1", site="raft/raft.py:90"))
+    assert [write.text for write in writes_by(anchor, later)] == texts
 
-    told = writes_of(Call(wrong, [Row(wrong, 0, {}), Row(later, 0, {})]))
 
-    assert [write.text for write in told] == ["voted_for = 1", "commit_index = 4"]
+def test_a_new_list_is_not_told_as_a_change_of_one_item():
+    made = change("match_index", "[0, 0]", "match_index[1] = 0", ListEdit(1, 2, 2))
+
+    assert writes_by(step(made, source="self.match_index = [0] * n")) == (Write(5, SITE, "match_index = [0, 0]"),)
+
+
+def test_a_list_of_a_raft_is_never_told_by_its_length():
+    made = change("_encoded", "[]", LONG, ListEdit(0, 6, 0))
+
+    assert writes_by(step(made), states=[ServerState(0, 0, "0")]) == ()
+
+
+@pytest.mark.parametrize(
+    ("log", "text"),
+    [
+        (Log(1, ()), "log is empty"),
+        (Log(1, ((1, 1),)), "log has 1"),
+        (Log(1, ((1, 3), (2, 1))), "log has 1–4"),
+        (Log(1, ((1, 2), (2, 2))), "log has 1–4, replaced from 3"),
+        (Log(13, ()), "log ends at 12"),
+        (Log(3, ((2, 2),)), "log ends at 4, replaced from 3"),
+    ],
+)
+def test_a_log_is_told_by_its_indices(log, text):
+    assert log_text(Log(1, ((1, 3),)), log) == text
 
 
 def test_only_the_last_write_to_each_field_is_told():

@@ -1,0 +1,238 @@
+"""The heading, the lines and the row of a shown call describe that very call."""
+
+from __future__ import annotations
+
+import pytest
+
+from labrpc.hosts.code.project import Project
+from tester.clusters.own_cluster import ClassCluster
+from tester.clusters.run import Options, Run
+from tester.engine.attempt import attempt
+from tester.instructor.planted_changes import ChangedSolution, Replacement
+from tester.report.causes.code_facts import CodeFacts
+from tester.report.causes.dependencies import Dependencies
+from tester.report.causes.excerpts import Excerpt
+from tester.report.causes.links import Links
+from tester.report.causes.shown_calls import Call
+from tester.report.failures.code_section import code_lines
+from tester.report.failures.evidence import Evidence
+from tester.report.failures.second_run import second_run
+from tester.report.story.events import Kind
+from tester.report.timeline.page_calls import calls_html
+from tester.report.timeline.page_cause import PageCause
+from tests.harness.audit.failures import CATCHES, failure_of
+from tests.harness.conftest import ROOT
+from tests.harness.solutions import changed_reference, plant_mutant
+from tests.harness.tester.report.failures.test_leads import rows
+
+pytestmark = pytest.mark.slow
+
+
+def report_of(solution, test, seed=1):
+    with failure_of(solution, test, seed) as failure:
+        return failure.report
+
+
+def of_mutant(name, folder):
+    return report_of(plant_mutant(name, folder / "code"), *CATCHES[name])
+
+
+def of_go_shaped(test, folder, *changes):
+    replacements = tuple(Replacement("raft/raft.py", *change) for change in changes)
+    return report_of(ChangedSolution("changed", ROOT, "go-shaped", replacements).write(folder), test)
+
+
+def row_of(report, number):
+    return next(event for event in report.story.events if event.call == number)
+
+
+def test_a_log_that_is_rebuilt_is_told_as_it_was_observed_afterwards(tmp_path):
+    report = of_mutant("entries-after-a-conflicting-snapshot-kept", tmp_path)
+
+    [row] = [event for event in report.story.events if event.kind == Kind.CHANGE]
+    state = next(state for state in report.trace.states if state.host == "0" and state.log and state.log.first > 1)
+    assert (row.at, row.text) == (state.at, "log ends at 6")
+
+
+def test_a_restart_and_an_election_number_their_own_rows(tmp_path):
+    report = of_mutant("leads-again-after-a-restart", tmp_path)
+
+    assert [row_of(report, number).text for number in (1, 4)] == ["restarts", "candidate, term 1"]
+
+
+def test_a_field_and_a_variable_of_one_name_both_have_their_value(tmp_path):
+    first = of_mutant("actor-answers-before-the-save", tmp_path).causes.chain[0]
+
+    assert "true: term=1, self.term=0" in [line.outcome for line in first.lines]
+
+
+def test_a_long_wait_between_two_lines_has_a_sign(tmp_path):
+    causes = of_mutant("sender-counts-an-old-reply", tmp_path).causes
+
+    assert [line.text.strip() for line in causes.brief_chain[0].lines if line.gap] == ["if reply is None:"]
+    assert "… 0.5 s later" in [line.plain.strip() for line in code_lines(causes.brief_chain, 100)]
+    assert "… 0.5 s later" in calls_html(PageCause.of(causes))
+
+
+def test_a_snapshot_that_the_handler_passes_on_has_its_arrow(tmp_path):
+    handler = """InstallSnapshotReply:
+        self.offered = args
+        threading.Timer(0.001, lambda: self.install(self.offered)).start()
+        return InstallSnapshotReply(args.term)
+
+    def install(self, args):
+"""
+    keeps_any_log = " and self.term_of(index) == args.last_included_term", ""
+
+    report = of_go_shaped("test_snapshot_install_crash", tmp_path, ("InstallSnapshotReply:\n", handler), keeps_any_log)
+
+    assert "snapshot up to 3" in [event.text for event in report.story.events]
+
+
+OWN_LOCK = """class RWLock:
+    def __init__(self):
+        self.free = threading.Condition()
+        self.writing = False
+
+    def __enter__(self):
+        with self.free:
+            while self.writing:
+                self.free.wait()
+            self.writing = True
+
+    def __exit__(self, *error):
+        with self.free:
+            self.writing = False
+            self.free.notify_all()
+
+
+class Raft:"""
+
+
+def test_the_inside_of_an_own_lock_is_not_shown(tmp_path):
+    report = of_go_shaped(
+        "test_persist_basic",
+        tmp_path,
+        ("class Raft:", OWN_LOCK),
+        ("self.tally = 0", "self.tally, self.rw = 0, RWLock()"),
+        ("with self.mu:\n            if args.term > ", "with self.rw, self.mu:\n            if args.term > "),
+        ("with self.mu:\n                if self.dead:", "with self.rw, self.mu:\n                if self.dead:"),
+        ("args.candidate_id\n            self.persist()", "args.candidate_id"),
+    )
+
+    assert [link.name for link in report.causes.brief_chain] == ["request_vote"]
+
+
+def test_a_save_between_the_shown_lines_is_shown_too(tmp_path):
+    late_save = """args.candidate_id
+            reply = RequestVoteReply(self.current_term, True)
+            self.persist()
+            self.tally -= 1
+            return reply"""
+
+    report = of_go_shaped(
+        "test_persist_basic",
+        tmp_path,
+        ("args.candidate_id\n            self.persist()", late_save),
+        ("self.voted_for = NOBODY\n        self.persist()", "self.voted_for = NOBODY"),
+        ("self.persister.save(", "(self.persister.save if self.state else self.persister.save_async)("),
+    )
+
+    assert "self.persist()" in rows(report.causes.brief_chain[0])
+
+
+PHASES = """\
+import time
+from labrpc import rpc
+
+class Server:
+    def __init__(self):
+        self.phase = "done"
+
+    @rpc
+    def report(self, kind: str) -> str:
+        time.sleep(0.2)
+        if kind == "map":
+            self.phase = "reduce"
+        return self.phase
+
+class Client:
+    def __init__(self, servers):
+        self.servers, self.leader = servers, 0
+
+    def report(self):
+        phase = self.servers[0].call("Server.report", "map")
+        self.bump_leader()
+        return phase
+
+    def bump_leader(self):
+        self.leader += 1
+"""
+
+
+class LateReport:
+    name = "test_late_report"
+
+    def attempt(self, run):
+        return AssertionError(ClassCluster(run, "phases:Server", 1).client("phases:Client").report())
+
+
+@pytest.fixture
+def link_at(tmp_path):
+    """A function that describes the call in which a statement of `PHASES` has run."""
+    (tmp_path / "phases.py").write_text(PHASES)
+    with attempt(LateReport(), Run(1, Options(project=Project((("phases", str(tmp_path / "phases.py")),))))) as made:
+        recorder = second_run(made).recorder
+        graph = Dependencies(recorder.trails, CodeFacts(recorder.recording.sources, {}))
+        links = Links(Evidence(made.run, made.error, "").trace, recorder.recording, graph)
+        steps = [step for host in graph.incarnations for thread in host.turns for step in host.of_thread(thread)]
+
+        def describe(statement):
+            [step] = [step for step in steps if PHASES.splitlines()[step.code.node.lineno - 1].strip() == statement]
+            excerpt = Excerpt(step)
+            excerpt.add_consequences()
+            return links.of_call(Call(step, list(excerpt.rows()), step))
+
+        yield describe
+
+
+def test_a_true_condition_is_followed_by_its_write(link_at):
+    assert rows(link_at('if kind == "map":')) == ['if kind == "map":', 'self.phase = "reduce"']
+
+
+def test_a_handler_that_sleeps_has_acted_before_its_sleep(link_at):
+    link = link_at("return self.phase")
+
+    assert 0 < link.decided_at <= link.at - 200_000_000
+
+
+def test_a_helper_that_never_sees_a_reply_is_not_said_to_get_it(link_at):
+    assert link_at("self.leader += 1").text == "runs after a reply from server 0"
+
+
+@pytest.mark.exhaustive
+def test_the_failure_has_the_number_of_the_call_that_hangs(tmp_path):
+    solution = changed_reference(tmp_path, ", timeout=CALL_TIMEOUT", "", "kvraft/clerk.py")
+
+    report = report_of(solution, "test_one_partition")
+
+    [number] = [event.call for event in report.story.events if event.is_failure]
+    assert number
+    last_line = report.causes.brief_chain[number - 1].lines[-1]
+    assert (last_line.site, last_line.outcome) == (report.verdict.place, "")
+
+
+@pytest.mark.exhaustive
+def test_a_large_snapshot_leads_to_its_making_and_to_nothing_after_its_save(tmp_path):
+    report = of_mutant("snapshot-keeps-every-request-id", tmp_path)
+
+    assert "return encode((self.data, sorted(self.done)))" in rows(report.causes.brief_chain[0])
+    assert report.story.events[-1].is_failure
+
+
+@pytest.mark.exhaustive
+def test_an_overtaken_entry_leads_to_the_snapshot_that_overtook_it(tmp_path):
+    report = of_mutant("snapshot-put-by-its-handler", tmp_path)
+
+    [handler] = [link for link in report.causes.brief_chain if link.name == "install_snapshot"]
+    assert 'self._spawn("install", self.apply_ch.put, message)' in rows(handler)
