@@ -12,6 +12,7 @@ from __future__ import annotations
 
 import ast
 from collections.abc import Iterable, Iterator, Sequence
+from itertools import filterfalse
 
 from labrpc.base.host_names import is_clerk
 from labrpc.base.verdict import Verdict
@@ -103,6 +104,7 @@ class Leads:
         statement, which a reader thus sees already.
         """
         writers = writers_for(self._graph, users, self._points.is_suspect)
+        writers = list(filterfalse(_builds_another_server, writers))
         excerpts = [Excerpt(lead.steps[0]) for lead in known]
         own = [writer.step for writer in writers if any(excerpt.admits(writer.step) for excerpt in excerpts)]
         ran = _statements_of(known)
@@ -131,6 +133,13 @@ class Leads:
             notes = [note for note in self._trace.notes if note.host == host and note.kind in (kind, "boot")]
             if notes and notes[-1].kind == kind and host in latest:
                 yield handling_of_index(latest[host], notes[-1].value)
+
+
+def _builds_another_server(writer: Writer) -> bool:
+    """Whether the write is such as `self.rsm = RSM(…)` on a server that has answered. Every answer depends on that."""
+    step = writer.step
+    builds_a_part = any(callee.steps[0].code.function.endswith("__init__") for callee in step.callees)
+    return writer.hops > 0 and step.is_in_constructor and builds_a_part
 
 
 def _causing(lead: Lead) -> list[Step]:

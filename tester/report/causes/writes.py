@@ -30,7 +30,9 @@ def writes_of(call: Call, recording: Recording, states: ServerStates) -> tuple[W
     write_by_field: dict[str, Write] = {}
     cut_fields: set[str] = set()  # cutting a list says more than refilling it
     for step, change in _changes_of(call):
-        if is_change_of(change, recording, *drawn_variables) or change.field in cut_fields:
+        # Of `self.term, self.vote, self.log = decode(…)`, one field alone would seem to be the point.
+        is_drawn = any(is_change_of(other, recording, *drawn_variables) for other in step.changes)
+        if is_drawn or change.field in cut_fields:
             continue
         if _bears_on_the_failure(step, call) and (text := _described(change, step, recording)):
             write_by_field[change.field] = Write(change.origin.at, step.code.site, text)
@@ -70,10 +72,10 @@ def _log_writes(call: Call, recording: Recording, states: ServerStates) -> Itera
 
 
 def _bears_on_the_failure(step: Step, call: Call) -> bool:
-    """If a call is shown for one write, its other writes are innocent. So are those that only rebuild a server."""
+    """If a call is shown for a write or a save, its other writes are innocent. So are those of a constructor."""
     if step.is_in_a_lock:
         return False
-    return step is call.anchor or not (call.anchor.code.changes or step.is_in_constructor)
+    return step is call.anchor or not (call.anchor.code.changes or call.anchor.saves or step.is_in_constructor)
 
 
 def _described(change: Change, step: Step, recording: Recording) -> str:

@@ -114,31 +114,13 @@ def test_the_inside_of_an_own_lock_is_not_shown(tmp_path):
         "test_persist_basic",
         tmp_path,
         ("class Raft:", OWN_LOCK),
-        ("self.tally = 0", "self.tally, self.rw = 0, RWLock()"),
-        ("with self.mu:\n            if args.term > ", "with self.rw, self.mu:\n            if args.term > "),
-        ("with self.mu:\n                if self.dead:", "with self.rw, self.mu:\n                if self.dead:"),
+        ("threading.Lock()", "RWLock()"),
+        ("threading.Condition(self.mu)", "None"),
+        ("self.news.wait()", "self.mu.__exit__(); time.sleep(0.01); self.mu.__enter__()"),
         ("args.candidate_id\n            self.persist()", "args.candidate_id"),
     )
 
     assert [link.name for link in report.causes.brief_chain] == ["request_vote"]
-
-
-def test_a_save_between_the_shown_lines_is_shown_too(tmp_path):
-    late_save = """args.candidate_id
-            reply = RequestVoteReply(self.current_term, True)
-            self.persist()
-            self.tally -= 1
-            return reply"""
-
-    report = of_go_shaped(
-        "test_persist_basic",
-        tmp_path,
-        ("args.candidate_id\n            self.persist()", late_save),
-        ("self.voted_for = NOBODY\n        self.persist()", "self.voted_for = NOBODY"),
-        ("self.persister.save(", "(self.persister.save if self.state else self.persister.save_async)("),
-    )
-
-    assert "self.persist()" in rows(report.causes.brief_chain[0])
 
 
 PHASES = """\
@@ -154,7 +136,11 @@ class Server:
         time.sleep(0.2)
         if kind == "map":
             self.phase = "reduce"
+        self.save()
         return self.phase
+
+    def save(self):
+        self.saved = self.phase
 
 class Client:
     def __init__(self, servers):
@@ -179,7 +165,7 @@ class LateReport:
 
 @pytest.fixture
 def link_at(tmp_path):
-    """A function that describes the call in which a statement of `PHASES` has run."""
+    """A function that describes the call in which the given statements of `PHASES` have run."""
     (tmp_path / "phases.py").write_text(PHASES)
     with attempt(LateReport(), Run(1, Options(project=Project((("phases", str(tmp_path / "phases.py")),))))) as made:
         recorder = second_run(made).recorder
@@ -187,10 +173,14 @@ def link_at(tmp_path):
         links = Links(Evidence(made.run, made.error, "").trace, recorder.recording, graph)
         steps = [step for host in graph.incarnations for thread in host.turns for step in host.of_thread(thread)]
 
-        def describe(statement):
-            [step] = [step for step in steps if PHASES.splitlines()[step.code.node.lineno - 1].strip() == statement]
+        step_by_text = {PHASES.splitlines()[step.code.node.lineno - 1].strip(): step for step in steps}
+
+        def describe(*statements):
+            step = step_by_text[statements[0]]
             excerpt = Excerpt(step)
+            excerpt.add(step_by_text[statements[-1]])
             excerpt.add_consequences()
+            excerpt.add_saves()
             return links.of_call(Call(step, list(excerpt.rows()), step))
 
         yield describe
@@ -198,6 +188,10 @@ def link_at(tmp_path):
 
 def test_a_true_condition_is_followed_by_its_write(link_at):
     assert rows(link_at('if kind == "map":')) == ['if kind == "map":', 'self.phase = "reduce"']
+
+
+def test_a_save_between_the_shown_lines_is_shown_too(link_at):
+    assert rows(link_at("time.sleep(0.2)", "return self.phase"))[1] == "self.save()"
 
 
 def test_a_handler_that_sleeps_has_acted_before_its_sleep(link_at):
@@ -236,3 +230,10 @@ def test_an_overtaken_entry_leads_to_the_snapshot_that_overtook_it(tmp_path):
 
     [handler] = [link for link in report.causes.brief_chain if link.name == "install_snapshot"]
     assert 'self._spawn("install", self.apply_ch.put, message)' in rows(handler)
+
+
+@pytest.mark.exhaustive
+def test_a_shown_commit_has_the_arrow_of_its_decision(tmp_path):
+    report = of_mutant("read-keys-not-locked", tmp_path)
+
+    assert "OK, commits=True" in [event.text for event in report.story.events]

@@ -75,7 +75,9 @@ def change(name, value, items="", edit=None, *, at=5, site=SITE) -> Change:
 def step(*changes: Change, site=SITE, source="pass", is_in_constructor=False):
     nodes = list(ast.walk(ast.parse(source)))
     code = SimpleNamespace(file="raft/raft.py", site=site, sites=[site], changes=changes, nodes=nodes)
-    return SimpleNamespace(changes=changes, code=code, is_in_a_lock=False, is_in_constructor=is_in_constructor)
+    return SimpleNamespace(
+        changes=changes, code=code, saves=False, is_in_a_lock=False, is_in_constructor=is_in_constructor
+    )
 
 
 def writes_by(anchor, *other_steps, states=()) -> tuple[Write, ...]:
@@ -135,6 +137,7 @@ def test_a_list_that_is_cut_and_then_refilled_is_told_by_the_cut():
         (step(), True, []),
         (step(change("commit_index", "4")), False, ["commit_index = 4"]),
         (step(change("role", "LEADER")), False, []),
+        (step(change("current_term", "3"), change("voted_for", "2")), True, []),
     ],
 )
 def test_a_write_is_not_told_at_a_start_or_if_its_call_is_shown_for_another(anchor, is_in_constructor, texts):
