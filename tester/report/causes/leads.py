@@ -12,6 +12,7 @@ from __future__ import annotations
 
 import ast
 from collections.abc import Iterable, Iterator, Sequence
+from itertools import filterfalse
 
 from labrpc.base.host_names import is_clerk
 from labrpc.base.verdict import Verdict
@@ -56,7 +57,8 @@ class Leads:
     def of_verdict(self, decisions: Sequence[Lead], findings: Sequence[Finding], clues: Sequence[Clue]) -> list[Lead]:
         points = self._points
         reactions = [step for finding in findings for step in points.fruitless_reaction(finding)]
-        first = [*decisions, *self.of_steps([*points.of_a_named_field(), *points.first_steps(clues), *reactions])]
+        named_steps = [*points.of_a_named_field(), *points.of_a_wrong_snapshot()]
+        first = [*decisions, *self.of_steps([*named_steps, *points.first_steps(clues), *reactions])]
         own, writers = self._writers([step for lead in first for step in _causing(lead)], first)
         _, of_guards = self._writers([step for lead in first for step in lead.steps], first)
         named = self.of_steps(points.named_by(findings), USUAL_CALLS)
@@ -66,7 +68,7 @@ class Leads:
         else:
             likeliest = self._likeliest(writers, USUAL_CALLS + 1) or self._likeliest(of_guards, USUAL_CALLS)
             found = [*first, *self._saves_before(first), *likeliest, *self._blamed(findings), *named, *undone]
-        others = [*own, *points.earliest_steps(), *(writer.step for writer in of_guards)]
+        others = [*own, *points.hanging_rpcs(), *points.earliest_steps(), *(writer.step for writer in of_guards)]
         return [*found, *self.of_steps(others, FEW_CALLS)]
 
     def _likeliest(self, writers: Sequence[Writer], most_calls: int) -> list[Lead]:
@@ -102,6 +104,7 @@ class Leads:
         statement, which a reader thus sees already.
         """
         writers = writers_for(self._graph, users, self._points.is_suspect)
+        writers = list(filterfalse(_builds_another_server, writers))
         excerpts = [Excerpt(lead.steps[0]) for lead in known]
         own = [writer.step for writer in writers if any(excerpt.admits(writer.step) for excerpt in excerpts)]
         ran = _statements_of(known)
@@ -119,7 +122,7 @@ class Leads:
         conditions = [self._points.last_handler(), *self._reactions_to("snapshot")]
         if not has_a_lead:
             conditions += self._reactions_to("apply")
-        yield from (Lead(steps, USUAL_CALLS) for steps in conditions if steps)
+        yield from (Lead(steps, USUAL_CALLS) for steps in conditions if any(map(self._points.is_suspect, steps)))
         if not has_a_clue:
             yield from self.of_steps(self._points.of_the_disk(), USUAL_CALLS)
 
@@ -130,6 +133,13 @@ class Leads:
             notes = [note for note in self._trace.notes if note.host == host and note.kind in (kind, "boot")]
             if notes and notes[-1].kind == kind and host in latest:
                 yield handling_of_index(latest[host], notes[-1].value)
+
+
+def _builds_another_server(writer: Writer) -> bool:
+    """Whether the write is such as `self.rsm = RSM(…)` on a server that has answered. Every answer depends on that."""
+    step = writer.step
+    builds_a_part = any(callee.steps[0].code.function.endswith("__init__") for callee in step.callees)
+    return writer.hops > 0 and step.is_in_constructor and builds_a_part
 
 
 def _causing(lead: Lead) -> list[Step]:
