@@ -111,7 +111,7 @@ class RaftRun:
         claims: list[tuple[int, str, Iterable[tuple[int, int]]]] = []
         for append in self.appends:
             claims.append((append.message.sent, append.message.source, append.terms))
-            if append.accepted and append.reply is not None:
+            if append.reply is not None and not append.is_refused:
                 claims.append((append.reply.sent, append.reply.source, append.terms))
         claims += ((call.end or 0, call.host, [(index, term)]) for call, index, term in self.starts)
         entries = []

@@ -2,8 +2,11 @@
 
 from __future__ import annotations
 
+from unittest.mock import ANY
+
 import pytest
 
+from labrpc.analysis.recording.host import Recorder
 from tester.report.clues.clue import Clue
 from tester.report.failures import report
 from tester.report.story.events import Kind, Shape
@@ -52,7 +55,18 @@ def give_a_head_unless_dropped(monkeypatch):
     monkeypatch.setattr(report, "story_of", story_of)
 
 
+def take_the_empty_control_for_a_restart(monkeypatch):
+    listen_to = Recorder.listen_to
+
+    def listen_to_any_copy(recorder, coordinator):
+        listen_to(recorder, coordinator)
+        recorder.observations.durable_contents = lambda host: ANY
+
+    monkeypatch.setattr(Recorder, "listen_to", listen_to_any_copy)
+
+
 FAULTS = {
+    "own-vote-not-restored": (take_the_empty_control_for_a_restart, Check.RESTARTED_COPY),
     "only-the-length-of-the-log-is-checked": (draw_acknowledged_entries_as_logs, Check.BOXES),
     "handler-replaces-the-tail": (draw_acknowledged_entries_as_logs, Check.BOXES),
     "leader-keeps-leading": (take_roles_from_messages, Check.LANE_SHAPE),

@@ -21,6 +21,7 @@ from labrpc.virtual.clock import VirtualClock
 from labrpc.virtual.host import Host
 from labrpc.wire import frames
 from labrpc.wire.journal import Stopped
+from tester.judge.throwaway_server import ThrowawayServer
 from tests.harness.audit import designs
 from tests.harness.audit.designs import State
 
@@ -118,6 +119,8 @@ class _Hooks:
         self._witness = Witness()
         self._node: Any = None
         self._step_began = 0
+        self._copied_server = ""
+        """The server from whose disk the judge's copy starts, or "" if the copy gets other contents."""
         self._call_by_thread: dict[object, int] = {}
         """The number of the call whose reply each thread has yet to read."""
 
@@ -146,9 +149,13 @@ class _Hooks:
         original(host, *services)
         if host.settings.incarnation:
             self._look(host, host.clock())
-        elif state := self._witness.read(host):  # the judge has one throwaway host for all servers of a group
-            group, dot, _ = host.name.rpartition(".")
-            self._witness.copies[f"{group}{dot}{host.config['me']}"] = state
+        elif self._copied_server and (state := self._witness.read(host)):
+            self._witness.copies[self._copied_server] = state
+
+    def boot_copy(self, original: Any, probe: ThrowawayServer, host: Host, server: int, disk: Any, *args: Any) -> Any:
+        group, dot, _ = host.name.rpartition(".")  # the judge has one throwaway host for all servers of a group
+        self._copied_server = f"{group}{dot}{server}" if disk == probe.disk(server).durable else ""
+        return original(probe, host, server, disk, *args)
 
     def call(self, original: Any, host: Host, *args: Any) -> Any:
         reply = original(host, *args)
@@ -189,6 +196,7 @@ def watching() -> Iterator[Callable[[Any], Witness]]:
         _wrapped(Host, "serve", hooks.serve),
         _wrapped(Host, "call", hooks.call),
         _wrapped(Host, "decode_reply", hooks.decode_reply),
+        _wrapped(ThrowawayServer, "_boot_and_send", hooks.boot_copy),
         _wrapped(Rpcs, "_reply_arrives", hooks.reply_arrives),
     ):
         yield witness_of
