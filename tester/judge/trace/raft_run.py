@@ -111,7 +111,8 @@ class RaftRun:
         claims: list[tuple[int, str, Iterable[tuple[int, int]]]] = []
         for append in self.appends:
             claims.append((append.message.sent, append.message.source, append.terms))
-            if append.reply is not None and not append.is_refused:
+            is_acknowledged = not append.is_refused if append.is_snapshot else append.accepted
+            if append.reply is not None and is_acknowledged:
                 claims.append((append.reply.sent, append.reply.source, append.terms))
         claims += ((call.end or 0, call.host, [(index, term)]) for call, index, term in self.starts)
         entries = []

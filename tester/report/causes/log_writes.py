@@ -8,19 +8,12 @@ from itertools import takewhile
 
 from labrpc.analysis.recording.recording import Change, Log, Recording, ServerState, Variable
 from tester.report.causes.chain import Write
-from tester.report.causes.comparisons.source_facts import attribute_of
 from tester.report.causes.guards import serving_call
 from tester.report.causes.steps import Step
 from tester.report.state.server_states import ServerStates
+from tester.report.state.write_times import is_change_of
 
-__all__ = ["is_change_of", "log_text", "log_write"]
-
-
-def is_change_of(change: Change, recording: Recording, *variables: Variable) -> bool:
-    """Whether `change` is of one of Raft's `variables`. A service may have fields with the same names."""
-    name = attribute_of(change.field)
-    is_named = any(name in recording.attributes.get(variable, ()) for variable in variables)
-    return is_named and "".join(change.origin.stack[:1]).startswith("raft/")
+__all__ = ["log_text", "log_write"]
 
 
 def log_write(step: Step, change: Change, recording: Recording, states: ServerStates) -> Write | None:

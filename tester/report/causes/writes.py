@@ -10,10 +10,11 @@ from labrpc.analysis.recording.recording import Change, ListEdit, Recording, Var
 from labrpc.hosts.code.watched_names import VARIABLES
 from tester.report.causes.chain import Write
 from tester.report.causes.comparisons.source_facts import attribute_of
-from tester.report.causes.log_writes import is_change_of, log_write
+from tester.report.causes.log_writes import log_write
 from tester.report.causes.shown_calls import Call
 from tester.report.causes.steps import Step
 from tester.report.state.server_states import ServerStates
+from tester.report.state.write_times import is_change_of
 
 __all__ = ["role_written_at", "writes_of"]
 

@@ -11,6 +11,7 @@ from tester.judge.trace.raft_run import RaftRun
 from tester.judge.trace.run_elements import RunTrace
 from tester.report.state.fields import ScalarFields, has_usual_name
 from tester.report.state.logs import LogFields
+from tester.report.state.write_times import WriteTimes
 
 __all__ = ["read_states"]
 
@@ -20,13 +21,14 @@ def read_states(recorder: Recorder, trace: RunTrace) -> None:
     samplers = recorder.observations.samplers
     scalars = ScalarFields(samplers, RaftRun(trace))
     logs = LogFields([anchor for sampler in samplers for anchor in sampler.anchors])
-    states = (state for sampler in samplers for state in _states_of(sampler, scalars, logs))
-    copies = recorder.observations.restarted_copies.values()
-
     recording = recorder.recording
+    recording.attributes = _attributes(scalars, logs)
+
+    write_times = WriteTimes(recording)
+    states = (state for sampler in samplers for state in write_times.dated(_states_of(sampler, scalars, logs)))
+    copies = recorder.observations.restarted_copies.values()
     recording.states = sorted((state for state in states if state.at <= trace.end), key=lambda state: state.at)
     recording.restarted_copies = [state for sampler in copies for state in _states_of(sampler, scalars, logs)]
-    recording.attributes = _attributes(scalars, logs)
 
 
 def _states_of(sampler: RaftSampler, scalars: ScalarFields, logs: LogFields) -> Iterator[ServerState]:

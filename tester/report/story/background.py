@@ -192,7 +192,8 @@ def folds(draft: Draft) -> Iterator[StoryEvent]:
     for one, other in pairwise(sorted(draft.events, key=in_order)):
         if other.at - one.at > _FOLDED_NS and other.kind != Kind.REPEAT:
             text = f"{(other.at - one.at) / 1e9:.1f} s {_filling(draft, one, other)}"
-            yield StoryEvent(Kind.FOLD, one.at + 1, one.order, "", text.strip())
+            at = one.at + 1  # another host may have crashed or restarted in the same instant as `one`
+            yield StoryEvent(Kind.FOLD, at, max(one.order, draft.event_at(at)), "", text.strip())
 
 
 def _are_messages_known(trace: RunTrace, one: StoryEvent, other: StoryEvent) -> bool:

@@ -71,7 +71,7 @@ class Draft:
         """Returns the message, note, call or fault that event `number` of the journal belongs to."""
         return self._elements.get(number)
 
-    def _event_at(self, at: int) -> int:
+    def event_at(self, at: int) -> int:
         """Returns the number of the last event before `at` ns that can change a lane."""
         count = bisect_left(self._times, (at, 0))
         return self._times[count - 1][1] if count else 0
@@ -79,7 +79,7 @@ class Draft:
     def note(self, kind: Kind, at: int, host: str, text: str) -> StoryEvent:
         """Adds something that only the recording of the code shows. A host's clock may be ahead of the run's."""
         at = min(at, self.trace.end)
-        return self.add(StoryEvent(kind, at, min(self._event_at(at), self.last), host, text))
+        return self.add(StoryEvent(kind, at, min(self.event_at(at), self.last), host, text))
 
     @cached_property
     def _times(self) -> list[tuple[int, int]]:

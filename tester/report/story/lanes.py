@@ -6,6 +6,7 @@ from bisect import bisect_right
 from collections import defaultdict
 from collections.abc import Iterable, Sequence
 
+from labrpc.analysis.recording.recording import ServerState
 from labrpc.base.host_names import is_clerk
 from tester.judge.trace.faults import PAUSE
 from tester.judge.trace.run_elements import RoleSpan, RunTrace
@@ -53,14 +54,19 @@ class LaneStates:
         at = first.at - 1 if first.kind in (Kind.ROLE, Kind.FAULT) else first.at
         order = first.order - 1 if first.kind == Kind.FAULT else first.order
         shape = self._shape(host, at, order)
-        return Lane(host, "down" if shape == Shape.DOWN else standing(self._states.at(host, at)), shape)
+        return Lane(host, "down" if shape == Shape.DOWN else standing(self._state(host, at, order)), shape)
 
     def _shape(self, host: str, at: int, order: int) -> Shape:
         if self._is_down(host, order):
             return Shape.DOWN
         if any(host in band.hosts and band.is_in_force(order) for band in self._pauses):
             return Shape.PAUSED
-        return _SHAPES.get(self._states.at(host, at).role, Shape.PLAIN)
+        return _SHAPES.get(self._state(host, at, order).role, Shape.PLAIN)
+
+    def _state(self, host: str, at: int, order: int) -> ServerState:
+        """A test may stop several servers in one instant. Each of them keeps its state until its own turn."""
+        state = self._states.at(host, at)
+        return self._states.at(host, at - 1) if state.order > order and self._is_down(host, state.order) else state
 
     def _is_down(self, host: str, order: int) -> bool:
         if host in self._crashes:

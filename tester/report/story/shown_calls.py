@@ -106,7 +106,7 @@ def _snapshot_indices(draft: Draft, link: Link) -> Iterator[int]:
 
 
 def _change_of_role(draft: Draft, link: Link) -> list[StoryEvent]:
-    """Adds the change of role or term that the call has made. It is observed when the server's step ends."""
+    """Adds the change of role or term that the call has made. The state may be complete some lines later."""
     if not (link.role_written_at and draft.states.has_roles):
         return []
     period = range(link.role_written_at, min(link.role_written_at + LATE_NS, draft.end) + 1)

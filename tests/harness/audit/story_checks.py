@@ -159,7 +159,7 @@ class _Run:
             each for each in changes if (each.origin.host, min(each.origin.at, self._end)) == (event.host, event.at)
         ):
             name, edit = change.field.rpartition(".")[2], change.edit
-            if event.text == change.text:
+            if event.text in (change.text, f"{name} = {change.value}"):
                 return True
             if edit is not None and name in event.text:
                 lengths = f"length {edit.old_length} → {edit.new_length}"

@@ -49,6 +49,9 @@ OF_OTHER_DESIGNS = [
 HARD_CASES = ["get-joins-one-under-way", "snapshot-and-log-saved-apart"]
 """One request object goes to several servers; a crash prevents a save whose state equals that of an earlier one."""
 
+IN_ONE_INSTANT = ["own-vote-not-restored", "submit-ignores-kill"]
+"""The test crashes, restarts or shuts down several servers at the same time."""
+
 STUCK_LEADER = "applier-waits-before-it-looks"
 """The server that lacks an entry has never got a request."""
 
@@ -58,7 +61,9 @@ WARNING_AS_A_CLUE = "old-install-obeyed"
 
 @pytest.mark.slow
 @pytest.mark.exhaustive(but=OF_EACH_PART)
-@pytest.mark.parametrize("mutant", [*OF_EACH_PART, *OF_OTHER_DESIGNS, *HARD_CASES, STUCK_LEADER, WARNING_AS_A_CLUE])
+@pytest.mark.parametrize(
+    "mutant", [*OF_EACH_PART, *OF_OTHER_DESIGNS, *HARD_CASES, *IN_ONE_INSTANT, STUCK_LEADER, WARNING_AS_A_CLUE]
+)
 def test_the_report_of_a_mutant_is_true(mutant):
     audit = audit_mutant(mutant)
 

@@ -54,6 +54,13 @@ def test_a_log_that_is_rebuilt_is_told_as_it_was_observed_afterwards(tmp_path):
     assert (row.at, row.text) == (state.at, "log ends at 6")
 
 
+def test_a_new_role_precedes_the_later_writes_of_its_call(tmp_path):
+    report = of_mutant("sender-commits-an-older-term", tmp_path)
+
+    texts = [event.text for event in report.story.events]
+    assert texts.index("leader, term 3") < texts.index("match_index = [0, 0, 0, 0, 0]")
+
+
 def test_a_restart_and_an_election_number_their_own_rows(tmp_path):
     report = of_mutant("leads-again-after-a-restart", tmp_path)
 
