@@ -22,7 +22,7 @@ def without_guesses(story: Story, trace: RunTrace) -> Story:
     events = [replace(event) for event in story.events]
     for event in events:
         if event.kind == Kind.ROLE and (span := span_by_event.get((event.host, event.order))):
-            event.text = shown_by_messages(span)
+            event.text = shown_by_messages(span, message_by_event.get(event.order))
         elif event.kind == Kind.MESSAGE and (message := message_by_event.get(event.order)):
             has_arrived_in_time = bool(message.arrivals) and not wording.is_late(message, 0)
             event.kind = Kind.MESSAGE if has_arrived_in_time else Kind.SENT

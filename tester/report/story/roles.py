@@ -5,7 +5,8 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import NamedTuple
 
-from tester.judge.trace.run_elements import RoleSpan, RunTrace
+from tester.judge.trace.raft_exchanges import pre_vote_term
+from tester.judge.trace.run_elements import Message, RoleSpan, RunTrace
 from tester.report.state.server_states import ServerStates, standing
 from tester.report.story.events import Kind, StoryEvent
 
@@ -41,8 +42,10 @@ def role_changes_in(trace: RunTrace) -> list[RoleChange]:
     return sorted(changes, key=lambda change: (change.at, change.order))
 
 
-def shown_by_messages(span: RoleSpan) -> str:
-    """Says which message has begun `span`."""
+def shown_by_messages(span: RoleSpan, message: Message | None = None) -> str:
+    """Says what has begun `span`. If that was the sending of a message, pass it as `message`."""
+    if message is not None and pre_vote_term(message):
+        return f"asks for pre-votes, term {pre_vote_term(message)}"
     if span.role == "L":
         return f"acts as leader, term {span.term}"
     if span.role == "C":
@@ -59,9 +62,11 @@ def _observed_changes(trace: RunTrace, states: ServerStates) -> Iterator[RoleCha
 
 def _changes_by_messages(trace: RunTrace) -> Iterator[RoleChange]:
     boots = {note.order for note in trace.notes if note.kind == "boot"}  # a restart may take no time
+    message_by_event = {message.order: message for message in trace.messages.values()}
     role_by_server: dict[str, str] = {}
     for span in trace.roles:
         is_a_start = span.order in boots or span.term is None
         old_role = "" if is_a_start else role_by_server.get(span.lane, "")
         role_by_server[span.lane] = span.role
-        yield RoleChange(span.start, span.order, span.lane, old_role, span.role, span.term, shown_by_messages(span))
+        text = shown_by_messages(span, message_by_event.get(span.order))
+        yield RoleChange(span.start, span.order, span.lane, old_role, span.role, span.term, text)

@@ -79,7 +79,9 @@ class Deeds:
         fields = fields_of(sent)
         self._messages[sent.message] = sent.target, fields
         self._add(sent.at, sent.source, "reports", fields.get("term"))
-        if sent.method == VOTE and not sent.reply_to:
+        if (fields.get("pre_vote") or "pre_vote" in sent.method) and not sent.reply_to:
+            self._add(sent.at, sent.source, "asks for pre-votes", fields.get("term", fields.get("next_term")))
+        elif sent.method == VOTE and not sent.reply_to:
             self._add(sent.at, sent.source, "asks for votes", fields["term"])
         elif sent.method in (APPEND, INSTALL) and not sent.reply_to:
             self._add(sent.at, sent.source, "acts as leader", fields["term"])

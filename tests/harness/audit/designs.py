@@ -39,7 +39,12 @@ def _with_usual_names(raft: Any, role: str, log: Log) -> State:
 
 
 def _reference(raft: Any) -> State:
-    log = _log(raft.log.last_included_index, raft.log._entries, first=raft.log._base)
+    """`compact` empties the places of the entries before it raises `last_included_index`."""
+    compacted, entries, base = raft.log.last_included_index, raft.log._entries, raft.log._base
+    empty_place = type(raft.log).compact.__globals__["_COMPACTED"]
+    while 0 <= compacted + 1 - base < len(entries) and entries[compacted + 1 - base] is empty_place:
+        compacted += 1
+    log = _log(compacted, entries, first=base)
     return _with_usual_names(raft, raft.role.name, log)
 
 

@@ -72,7 +72,9 @@ def witnessed_failures(solution: Path, test: str, seed: int) -> Iterator[list[Fa
             return
         witness = witness_of(made.run.clusters[-1])
         recorded_run = second_run(made)
-        assert not recorded_run.omissions, recorded_run.omissions  # the witness must not have changed the first run
+        if recorded_run.omissions:  # code that uses `id` cannot be repeated, but the witness must not be the reason
+            with attempt(graded_test(test), Run(seed, Options(solution=solution))) as unwatched:
+                assert second_run(unwatched).omissions == recorded_run.omissions
         yield [_reported(made, test, second, witness) for second in (recorded_run, SecondRun())]
 
 

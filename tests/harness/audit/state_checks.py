@@ -12,7 +12,7 @@ from tests.harness.audit.designs import Log, State
 from tests.harness.audit.failures import Failure
 
 LOG_ROW = re.compile(r"log (?:is empty|has (\d+)(?:–(\d+))?|ends at (\d+))(?:, replaced from (\d+))?")
-_ROW_OF_A_MESSAGE = re.compile(r"(acts as leader|asks for votes|receives|reports),? term (-?\d+)")
+_ROW_OF_A_MESSAGE = re.compile(r"(acts as leader|asks for (?:pre-)?votes|receives|reports),? term (-?\d+)")
 _ROLES = {"F": "follower", "C": "candidate", "L": "leader", "N": "not leader", "": ""}
 
 

@@ -46,11 +46,15 @@ OF_OTHER_DESIGNS = [
 ]
 """With these, each reader of designs.py is used."""
 
-HARD_CASES = ["get-joins-one-under-way", "snapshot-and-log-saved-apart"]
-"""One request object goes to several servers; a crash prevents a save whose state equals that of an earlier one."""
-
-IN_ONE_INSTANT = ["own-vote-not-restored", "submit-ignores-kill"]
-"""The test crashes, restarts or shuts down several servers at the same time."""
+HARD_CASES = [
+    "get-joins-one-under-way",  # one request object goes to several servers
+    "snapshot-and-log-saved-apart",  # a crash prevents a save whose state equals that of an earlier one
+    "own-vote-not-restored",  # one server restarts in the instant in which another one crashes
+    "submit-ignores-kill",  # all servers are shut down in one instant
+    "votes-as-freely-as-it-pre-votes",  # a former leader's next message is a pre-vote
+    "candidate-defies-the-leader",  # the verdict blames an earlier event than the one that reveals the bug
+    "lock-named-after-its-clerk",  # the run cannot be repeated
+]
 
 STUCK_LEADER = "applier-waits-before-it-looks"
 """The server that lacks an entry has never got a request."""
@@ -61,9 +65,7 @@ WARNING_AS_A_CLUE = "old-install-obeyed"
 
 @pytest.mark.slow
 @pytest.mark.exhaustive(but=OF_EACH_PART)
-@pytest.mark.parametrize(
-    "mutant", [*OF_EACH_PART, *OF_OTHER_DESIGNS, *HARD_CASES, *IN_ONE_INSTANT, STUCK_LEADER, WARNING_AS_A_CLUE]
-)
+@pytest.mark.parametrize("mutant", [*OF_EACH_PART, *OF_OTHER_DESIGNS, *HARD_CASES, STUCK_LEADER, WARNING_AS_A_CLUE])
 def test_the_report_of_a_mutant_is_true(mutant):
     audit = audit_mutant(mutant)
 
