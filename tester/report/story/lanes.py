@@ -4,12 +4,13 @@ from __future__ import annotations
 
 from bisect import bisect_right
 from collections import defaultdict
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Iterator, Sequence
+from typing import NamedTuple
 
 from labrpc.analysis.recording.recording import ServerState
 from labrpc.base.host_names import is_clerk
 from tester.judge.trace.faults import PAUSE
-from tester.judge.trace.run_elements import RoleSpan, RunTrace
+from tester.judge.trace.run_elements import RunTrace
 from tester.report.state.server_states import ServerStates, standing
 from tester.report.story.events import Kind, Lane, Shape, Story, StoryEvent, in_order
 
@@ -18,18 +19,25 @@ __all__ = ["LaneStates"]
 _SHAPES = {"C": Shape.CANDIDATE, "L": Shape.LEADER}
 
 
+class _Switch(NamedTuple):
+    """From event `order` on, which happens at `at` ns, `host` is either down or running."""
+
+    order: int
+    at: int
+    host: str
+    is_down: bool
+
+
 class LaneStates:
     """Crashes and pauses come from the journal, and roles from the servers' own fields."""
 
     def __init__(self, trace: RunTrace) -> None:
         self._states = ServerStates(trace)
-        self._spans: dict[str, list[RoleSpan]] = defaultdict(list)
-        for span in sorted(trace.roles, key=lambda span: span.order):
-            self._spans[span.lane].append(span)
+        self._switches: dict[str, list[_Switch]] = defaultdict(list)
+        for switch in sorted(_switches_in(trace)):
+            self._switches[switch.host].append(switch)
         self._pauses = [band for band in trace.bands if band.fault == PAUSE]
-        # A clerk has no spans that would show its crash, and it never restarts.
-        self._crashes = {note.host: note.order for note in trace.notes if note.kind == "crash" and is_clerk(note.host)}
-        changes = {span.order for span in trace.roles} | set(self._crashes.values())
+        changes = {switch.order for switches in self._switches.values() for switch in switches}
         changes.update(band.order for band in self._pauses)
         changes.update(band.end_order for band in self._pauses if band.end_order is not None)
         self._changing_events = sorted(changes)
@@ -65,12 +73,22 @@ class LaneStates:
 
     def _state(self, host: str, at: int, order: int) -> ServerState:
         """A test may stop several servers in one instant. Each of them keeps its state until its own turn."""
-        state = self._states.at(host, at)
-        return self._states.at(host, at - 1) if state.order > order and self._is_down(host, state.order) else state
+        switches, count = self._switches[host], self._switch_count(host, order)
+        is_about_to_stop = count < len(switches) and switches[count].is_down and switches[count].at == at
+        return self._states.at(host, at - 1 if is_about_to_stop else at)
 
     def _is_down(self, host: str, order: int) -> bool:
-        if host in self._crashes:
-            return self._crashes[host] <= order
-        spans = self._spans[host]
-        count = bisect_right(spans, order, key=lambda span: span.order)
-        return count > 0 and spans[count - 1].role == "-"
+        count = self._switch_count(host, order)
+        return count > 0 and self._switches[host][count - 1].is_down
+
+    def _switch_count(self, host: str, order: int) -> int:
+        return bisect_right(self._switches[host], order, key=lambda switch: switch.order)
+
+
+def _switches_in(trace: RunTrace) -> Iterator[_Switch]:
+    """A long run keeps all its spans, but a clerk has none. Nor does a server that restarts as soon as it stops."""
+    for span in trace.roles:
+        yield _Switch(span.order, span.start, span.lane, span.role == "-")
+    for note in trace.notes:
+        if note.kind in ("boot", "crash") or (note.kind == "shutdown" and not is_clerk(note.host)):
+            yield _Switch(note.order, note.at, note.host, note.kind != "boot")

@@ -21,12 +21,17 @@ def draw_acknowledged_entries_as_logs(monkeypatch):
 
 
 def take_roles_from_messages(monkeypatch):
-    observed_shape = LaneStates._shape
+    create, observed_shape = LaneStates.__init__, LaneStates._shape
+
+    def create_with_spans(lanes, trace):
+        create(lanes, trace)
+        lanes.spans = trace.roles
 
     def shape(lanes, host, at, order):
-        roles = [span.role for span in lanes._spans[host] if span.order <= order]
+        roles = [span.role for span in lanes.spans if span.lane == host and span.order <= order]
         return Shape.PLAIN if roles[-2:] == ["L", "F"] else observed_shape(lanes, host, at, order)
 
+    monkeypatch.setattr(LaneStates, "__init__", create_with_spans)
     monkeypatch.setattr(LaneStates, "_shape", shape)
 
 

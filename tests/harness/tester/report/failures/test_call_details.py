@@ -61,6 +61,18 @@ def test_a_new_role_precedes_the_later_writes_of_its_call(tmp_path):
     assert texts.index("leader, term 3") < texts.index("match_index = [0, 0, 0, 0, 0]")
 
 
+def test_a_server_is_down_between_a_crash_and_a_restart_in_the_same_instant(tmp_path):
+    report = of_mutant("saves-before-it-appends", tmp_path)
+
+    faults = [event for event in report.story.events if event.kind == Kind.FAULT]
+    assert [(event.host, event.text, event.shapes.get("2")) for event in faults[-4:]] == [
+        ("2", "crashes", "down"),
+        ("0", "crashes", "down"),
+        ("1", "connected", "down"),
+        ("2", "restarts", None),
+    ]
+
+
 def test_a_restart_and_an_election_number_their_own_rows(tmp_path):
     report = of_mutant("leads-again-after-a-restart", tmp_path)
 

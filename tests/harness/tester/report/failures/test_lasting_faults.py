@@ -96,5 +96,5 @@ def test_a_new_kind_of_fault_reaches_the_reports_by_declaring_what_it_blocks(mon
     verdict = CALLS_RETURN.broken("", "c0")
 
     assert obstacle(trace, verdict).partition("0.100 s ")[2] == cause
-    assert Scene(trace, verdict).fault_name(trace.bands[0], "1") == label
+    assert Scene(trace, verdict).standing("1", trace.end) == label
     assert jam.is_in_stories == bool(cause)

@@ -121,7 +121,7 @@ def test_the_answer_of_a_group_that_a_verdict_blames_is_shown_and_marked():
 
     for story in story_of(read(run), verdict), listing_of(read(run), verdict=verdict):
         [marked] = [event for event in story.events if event.is_failure]
-        assert (marked.at, marked.hosts, marked.text) == (22 * MS, ("2.0", "c1"), "NO_KEY")
+        assert (marked.at, marked.hosts, marked.text) == (22 * MS, ("2.0", "c1"), "NO_KEY (sent)")
 
 
 def test_a_lock_is_held_from_the_return_of_acquire_to_the_call_of_release():
