@@ -22,7 +22,7 @@ from tester.judge.trace.run_elements import RunTrace
 from tester.report.state.reader import read_states
 from tester.report.state.server_states import add_recording
 from tester.report.story import listing, wording
-from tester.report.story.events import ARROWS, Story, StoryEvent, in_order
+from tester.report.story.events import ARROWS, Kind, Story, StoryEvent, in_order
 from tester.report.story.labels import Detail
 from tester.report.story.lanes import LaneStates
 from tester.tools.play.opening import new_story
@@ -63,10 +63,16 @@ class PlayedRun:
     def violation(self, who: str, text: str) -> StoryEvent:
         """Picks an event as `event` does, and marks it as a failure. Raises `ValueError` unless the judge blames it."""
         event = self.event(who, text)
-        if event.order not in self._blamed:
+        if self._revealing_order(event) not in self._blamed:
             raise ValueError(f"no verdict blames the event {text!r} of {who!r}")
         event.is_failure = True
         return event
+
+    def _revealing_order(self, event: StoryEvent) -> int:
+        """Returns the event at which the judge learns of `event`. It sees a new role only when the server acts."""
+        if event.kind != Kind.ROLE:
+            return event.order
+        return next((span.order for span in self._trace.roles if span.lane == event.host and span.start >= event.at), 0)
 
     def are_separated(self, one: str, other: str, event: StoryEvent) -> bool:
         """Whether a partition separates two hosts just after `event`."""

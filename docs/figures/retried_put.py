@@ -35,7 +35,7 @@ def draw() -> Drawing:
         Remark("The clerk gets no reply, so it tries the other servers."),
         run.event("1", "leader, term 2"),
         run.event("c0 → 1", "put('k', 'a', 0)"),
-        run.event("1", "commits 2"),
+        run.event("1", "commits 1–2"),
         Holdings({"1": store}),
         Remark("The log has the request twice. The second copy names an outdated version, so it changes nothing."),
         run.event("1 → c0", "VERSION"),
