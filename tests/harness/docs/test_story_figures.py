@@ -19,6 +19,7 @@ def played_run(monkeypatch) -> ModuleType:
 def elect_server_0(story: Story) -> None:
     story.wait(0.01)
     story.elect(0)
+    story.wait(0.05)  # the second vote arrives too
 
 
 def test_a_figure_cannot_show_events_in_another_order_than_its_run(played_run):

@@ -94,7 +94,7 @@ def test_the_journal_can_be_read_and_drawn(real_run):
     assert len(events) == len(cluster.journal)
     assert [event.at for event in events] == sorted(event.at for event in events)
     assert sum(isinstance(event, Applied) for event in events) >= 3
-    assert any(event.text.startswith("leader, term") for event in listing_of(read(cluster.journal)).events)
+    assert any(event.text.startswith("acts as leader") for event in listing_of(read(cluster.journal)).events)
 
 
 def test_a_sample_of_the_graded_tests_passes(run_pytest):

@@ -169,7 +169,7 @@ def test_the_report_of_a_risks_harm_shows_the_line_behind_the_risk(pytester, tmp
 
     [folder] = pytester.path.glob(".raftlab/failures/*/")
     assert earlier_rule(failure_in(folder).verdict)
-    assert "log shrinks" in printed
+    assert "log is empty" in printed
     assert "the run also violated rule" in (folder / "timeline.html").read_text(encoding="utf-8")
     assert "self.log = self.log[:place] + entries" in printed
 

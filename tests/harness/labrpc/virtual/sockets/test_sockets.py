@@ -262,6 +262,7 @@ def test_the_timeline_shows_connections_and_text(connected):
     for data in "größe {span}\n".encode(), b"\0\0\0\x09some json", bytes(range(200, 250)):
         client.do("send", data)
     client.do("close")
+    cluster.sleep(0.1)
     told = [event.text for event in listing_of(read(cluster.journal)).events if event.target]
     assert [text.rpartition(": ")[2] for text in told] == [
         "connects to port 80 of 0 (connection 1)",
