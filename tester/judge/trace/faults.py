@@ -15,7 +15,7 @@ from typing import NamedTuple
 
 from labrpc.base.host_names import host_title
 
-__all__ = ["FAULTS", "NOT_DRAWN", "PAUSE", "UNRELIABLE", "Blocks", "Detail", "Fault", "fault_of"]
+__all__ = ["FAULTS", "NOT_DRAWN", "OF_CLOCKS", "PAUSE", "UNRELIABLE", "Blocks", "Detail", "Fault", "fault_of"]
 
 
 class Blocks(StrEnum):
@@ -312,6 +312,9 @@ FAULTS = (
 
 NOT_DRAWN = frozenset({"delete", "add", *(kind for fault in FAULTS for kind in fault.ended_by)})
 """The kinds of events that timelines do not draw as a fault. They end a fault, or accompany a crash or a restart."""
+
+OF_CLOCKS = frozenset({"clock", "hurry"})
+"""After a fault of these kinds, a host's own time may differ from the run's."""
 
 _BY_KIND = {fault.kind: fault for fault in FAULTS}
 

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import re
+
 import pytest
 
 from labrpc.hosts.code.project import Project
@@ -160,6 +162,7 @@ class Server:
 
     def save(self):
         self.saved = self.phase
+        saved_at = time.monotonic()
 
 class Client:
     def __init__(self, servers):
@@ -172,6 +175,7 @@ class Client:
 
     def bump_leader(self):
         self.leader += 1
+        bumped_at = time.monotonic()
 """
 
 
@@ -179,7 +183,9 @@ class LateReport:
     name = "test_late_report"
 
     def attempt(self, run):
-        return AssertionError(ClassCluster(run, "phases:Server", 1).client("phases:Client").report())
+        cluster = ClassCluster(run, "phases:Server", 1)
+        cluster.network.set_clock(0, offset=5)
+        return AssertionError(cluster.client("phases:Client").report())
 
 
 @pytest.fixture
@@ -211,6 +217,13 @@ def test_a_true_condition_is_followed_by_its_write(link_at):
 
 def test_a_save_between_the_shown_lines_is_shown_too(link_at):
     assert rows(link_at("time.sleep(0.2)", "return self.phase"))[1] == "self.save()"
+
+
+def test_a_time_has_a_remark_only_if_the_test_has_adjusted_that_clock(link_at):
+    server, client = (link_at(f"{name} = time.monotonic()").lines[-1].outcome for name in ("saved_at", "bumped_at"))
+
+    assert re.fullmatch(r"saved_at=5\.2\d+ \(the test has adjusted this host's clock\)", server)
+    assert re.fullmatch(r"bumped_at=0\.2\d+", client)
 
 
 def test_a_handler_that_sleeps_has_acted_before_its_sleep(link_at):
