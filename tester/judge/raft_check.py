@@ -50,6 +50,7 @@ class Check(TraceListener):
         *servers: str | int,
         earlier: int | tuple[int, ...] = 0,
         happens_now: bool = False,
+        remark: str = "",
         **fields: Any,
     ) -> None:
         """Reports `rule` as broken at the latest event. The other arguments are those of `Rule.broken`.
@@ -59,6 +60,7 @@ class Check(TraceListener):
         Args:
             earlier: the number of an earlier event that the verdict also refers to, or the numbers of several.
             happens_now: whether `text` describes the latest event itself. Otherwise, the time is that of the detection.
+            remark: an explanation that follows the time.
         """
         group = self._group
         if group.name:
@@ -69,6 +71,8 @@ class Check(TraceListener):
         earlier_events = (earlier,) if isinstance(earlier, int) else earlier
         events = dict.fromkeys(filter(None, (*earlier_events, self.event)))
         text += f" at {seconds(self.now)}" if happens_now else f"; detected at {seconds(self.now)}"
+        if remark:
+            text += f"; {remark}"
         verdict = rule.broken(text, *hosts, events=events, **fields)
         group.coordinator.rule_broken(verdict)
 

@@ -387,7 +387,7 @@ def test_stopped_it_says_so_and_keeps_what_was_done(folder, students, number):
     assert "stopped; the results are saved; to continue, run the same command again" in said
     assert "Traceback" not in said
     assert 2 <= len(rows()) < 360
-    assert not list((folder / "out").glob(".*"))
+    assert [path.name for path in (folder / "out").glob(".*")] == [".gitignore"]
 
 
 def test_two_cannot_grade_into_one_folder(folder, students):
