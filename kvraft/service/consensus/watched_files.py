@@ -80,7 +80,7 @@ class WatchedFiles:
         self._opened = {self._folder: self._stat(self._folder)} if isinstance(files, RealFiles) else {}
 
     def wait_for_log(self, size: int) -> None:
-        """Blocks while the open log file is missing from its path, or is shorter than `size` bytes.
+        """Blocks while the open log file is missing from its path, has been emptied, or is shorter than `size` bytes.
 
         Raises:
             OSError: the file is lost, and `give_up` has been called.
@@ -120,13 +120,18 @@ class WatchedFiles:
             return ""
         try:
             found = self._stat(path)
+            is_truncated = size > 0 and (found.st_size < size or self._has_lost_its_header(path))
         except FileNotFoundError:
             return f"{path} was deleted or moved"
         except OSError as error:
             return f"{path} cannot be reached ({error.strerror})"
         if (found.st_dev, found.st_ino) != (opened.st_dev, opened.st_ino):
             return f"{path} was replaced"
-        return f"{path} was truncated" if found.st_size < size else ""
+        return f"{path} was truncated" if is_truncated else ""
+
+    def _has_lost_its_header(self, log: str) -> bool:
+        """A write to an emptied log gives the file its old size again, but leaves zeros where the header was."""
+        return self._calls.run("a check of the log", _first_byte, log) == b"\0"
 
     def _stat(self, path: str) -> os.stat_result:
         return self._calls.run("a check of the directory", os.stat, path)
@@ -162,6 +167,11 @@ class WatchedFiles:
 
     def close(self) -> None:
         self._calls.run("closing the directory", self._files.close)
+
+
+def _first_byte(path: str) -> bytes:
+    with open(path, "rb", buffering=0) as file:
+        return file.read(1)
 
 
 class _WatchedFile:
