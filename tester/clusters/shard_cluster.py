@@ -253,9 +253,10 @@ class ShardCluster(WithClerks, Cluster):
         found, expected = self.controller.current(), list(allowed)
         change = latest_result("change_to", "recover")
         if found not in expected:
+            alternatives = " or ".join(described(one, found, *expected) for one in expected)
             with self.examining(self.latest_call(), change):
                 raise RIGHT_CONFIGURATION.failed(
-                    f"{when}, current() returned {described(found)}, expected {' or '.join(map(described, expected))}"
+                    f"{when}, current() returned {described(found, *expected)}, expected {alternatives}"
                 )
         for freeze in self.rules.left_frozen():
             verdict = self._unfinished_move(freeze, when)
@@ -322,6 +323,18 @@ def _asks_for(move: Move, request: Sent) -> bool:
     return not request.reply_to and move_of(request.method, request.target, message_body(request.payload)) == move
 
 
-def described(configuration: Configuration) -> str:
-    """Describes a configuration for an error message."""
-    return f"configuration {configuration.number} (group of each shard: {' '.join(map(str, configuration.shards))})"
+def described(configuration: Configuration, *others: Configuration) -> str:
+    """Describes a configuration for an error message. With `others`, it says only what tells it apart from them."""
+    title = f"configuration {configuration.number}"
+    if not others:
+        return f"{title} (group of each shard: {' '.join(map(str, configuration.shards))})"
+    rivals = [other for other in others if other.number == configuration.number and other != configuration]
+    differences = dict.fromkeys(_difference(configuration, rival) for rival in rivals)
+    return f"{title} ({', '.join(differences)})" if differences else title
+
+
+def _difference(configuration: Configuration, other: Configuration) -> str:
+    for shard, owner in enumerate(configuration.shards):
+        if owner != other.shards[shard]:
+            return f"shard {shard} at group {owner}"
+    return f"groups {dict(configuration.groups)}"

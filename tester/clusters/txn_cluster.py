@@ -17,7 +17,8 @@ from tester.clusters.clerks import Clerk, Clerks, NotLinearizable
 from tester.clusters.commit_cuts import MessageCut
 from tester.clusters.shard_cluster import PATIENCE, STORE, ShardCluster
 from tester.judge.clerk_rules import CERTAIN_NO_KEY
-from tester.judge.linearizability import JUSTIFIED_CONFLICT, SERIALIZABLE
+from tester.judge.history_clock import host_of
+from tester.judge.linearizability import JUSTIFIED_CONFLICT, SERIALIZABLE, Refutation
 from tester.judge.shard_rules import ShardRules
 from tester.porcupine import KvInput, KvOutput, Model, Operation, TxnInput, transaction_model
 from tester.porcupine.decide_transactions import analyse
@@ -94,21 +95,35 @@ class _TxnClerks(Clerks):
             return
         trace = self.story().trace
         if anomaly := self._refutation(transaction_model(late=None)):
-            anomaly = anomaly._replace(culprit=self._outdated_reader() or anomaly.culprit)
-            raise anomaly.verdict(trace, rule=SERIALIZABLE).error(NotLinearizable)
+            raise self._about_the_read(anomaly).verdict(trace, rule=SERIALIZABLE).error(NotLinearizable)
         verdict = found.verdict(trace, rule=JUSTIFIED_CONFLICT)
         self.coordinator.rule_broken(replace(verdict, text=f"a commit was aborted without a reason: {found.why}"))
 
-    def _outdated_reader(self) -> Operation | None:
-        """If the history has a read skew, returns the operation that has read the replaced version.
-
-        The explanation of a read skew begins with the get that saw the new value, but that result is correct.
-        """
+    def _about_the_read(self, refutation: Refutation) -> Refutation:
+        """If one operation has read a wrong version, blames that one. The checker may begin with a correct one."""
         history = self.checked_history
         anomaly = analyse(history, late=None)
-        if not isinstance(anomaly, Anomaly) or anomaly.name != "read skew":
-            return None
-        return history[anomaly.operations[anomaly.edges.index("rw")]]
+        if not isinstance(anomaly, Anomaly):
+            return refutation
+        operations = [history[index] for index in anomaly.operations]
+        if anomaly.name == "dirty read":
+            return refutation._replace(culprit=operations[-1])
+        if anomaly.edges.count("rw") != 1:
+            return refutation
+        # In a cycle, the operation after the outdated reader is the one that replaced the version.
+        start = anomaly.edges.index("rw")
+        cycle = [*operations[start:], *operations[:start]]
+        if anomaly.name == "read skew" and [operation.input.op for operation in cycle] == ["get", "commit", "get"]:
+            return refutation._replace(culprit=cycle[0], why=_read_skew_text(*cycle))
+        return refutation._replace(culprit=cycle[0])
+
+
+def _read_skew_text(late_get: Operation, commit: Operation, early_get: Operation) -> str:
+    late_reader, writer, early_reader = (host_title(host_of(each)) for each in (late_get, commit, early_get))
+    return (
+        f"read skew; {early_reader} read what {writer}'s commit had written to {early_get.input.key!r}, and afterwards "
+        f"{late_reader} read version {late_get.output.version} of {late_get.input.key!r}, which that commit replaces"
+    )
 
 
 class TxnCluster(ShardCluster):

@@ -12,6 +12,7 @@ from tester.programs.mapreduce_jobs import JOBS
 
 __all__ = ["ALL_KEYS", "KEY_ONCE", "OUTPUT_FILES", "RIGHT_LINES", "WHOLE_FILES", "ExpectedOutput"]
 
+# Facts: `file` is the output file that is wrong or missing, or "" if that is not known.
 WHOLE_FILES = Rule(
     "whole-files",
     "When a job is done, none of its output files is only partly written.",
@@ -75,51 +76,58 @@ class ExpectedOutput:
             content, writer = outputs[name]
             if writer:
                 text = f"{name} is incomplete: {host_title(str(writer))} has begun to write it, and has not finished"
-                return WHOLE_FILES.broken(text, str(writer))
+                return WHOLE_FILES.broken(text, str(writer), file=name)
             texts[name] = str(content)
 
-        absent = " and no ".join(name for name in self._files if name not in texts)
+        missing_files = [name for name in self._files if name not in texts]
+        absent = " and no ".join(missing_files)
         others = sorted(outputs.keys() - self._files)
         if absent and others:  # the workers have probably misnamed their files
             text = (
                 f"there is no {absent}; the workers wrote the file {others[0]}, but this job must write "
                 f"{', '.join(self._files)}"
             )
-            return OUTPUT_FILES.broken(text)
+            return OUTPUT_FILES.broken(text, file=others[0])
 
         lines = _lines_of(texts)
         if sorted(line.text for line in lines) != sorted(self._lines.values()):
-            return self._fault_in_lines(lines, absent)
+            return self._fault_in_lines(lines, missing_files)
         if absent:
-            return OUTPUT_FILES.broken(f"there is no {absent} (a reduce task without keys must write an empty file)")
+            text = f"there is no {absent} (a reduce task without keys must write an empty file)"
+            return OUTPUT_FILES.broken(text, file=missing_files[0])
         return None
 
-    def _fault_in_lines(self, lines: list[_Line], absent: str) -> Verdict:
-        """Explains how `lines` differ from the correct ones. `absent` names the missing files, if any."""
+    def _fault_in_lines(self, lines: list[_Line], missing_files: list[str]) -> Verdict:
+        """Explains how `lines` differ from the correct ones."""
         found: dict[str, _Line] = {}
         for line in lines:
             key = self._key_of(line.text)
             if key is None:
                 return RIGHT_LINES.broken(
                     f"{line.file} has the line {line.text[:80]!r}, but each line must be a key of the job, a space "
-                    "and a result"
+                    "and a result",
+                    file=line.file,
                 )
             if key in found:
                 return KEY_ONCE.broken(
                     f"key {key!r} is in {found[key].file} and again in {line.file} (all values of a key must go to "
-                    "one reduce task)"
+                    "one reduce task)",
+                    file=line.file,
                 )
             found[key] = line
 
         for key, line in found.items():
             if line.text != self._lines[key]:
                 written, right = contrasted(line.text, self._lines[key], 80)
-                return RIGHT_LINES.broken(f"{line.file} has the line {written}, but a sequential run gives {right}")
+                text = f"{line.file} has the line {written}, but a sequential run gives {right}"
+                return RIGHT_LINES.broken(text, file=line.file)
 
         # Every line is right, so some must be missing.
         lacking = sorted(self._lines.keys() - found.keys())
         text = f"the output lacks {len(lacking)} of {len(self._lines)} keys, such as {lacking[0]!r}"
-        return ALL_KEYS.broken(f"{text}; there is no {absent}" if absent else text)
+        if missing_files:
+            return ALL_KEYS.broken(f"{text}; there is no {' and no '.join(missing_files)}", file=missing_files[0])
+        return ALL_KEYS.broken(text, file="")
 
     def _key_of(self, line: str) -> str | None:
         """Returns the longest key that begins `line`. Splitting the line would fail for a key with a space in it."""

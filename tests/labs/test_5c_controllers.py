@@ -33,8 +33,8 @@ def demand_honesty(cluster, controller, said: bool, wanted, published) -> None:
     """A controller may say True only of the configuration that was published under its number."""
     with cluster.examining(latest_result("change_to", host=controller.name)):
         assert not said or wanted == published, (
-            f"controller {controller.name[1:]}'s change_to() returned True for {described(wanted)}, but "
-            f"{described(published)} was published"
+            f"controller {controller.name[1:]}'s change_to() returned True for {described(wanted, published)}, but "
+            f"{described(published, wanted)} was published"
         )
 
 

@@ -127,6 +127,7 @@ class Recording(Struct):
         restarted_copies: for each server, the state of the last copy that the judge started from its disk.
         attributes: the names under which the code keeps each of Raft's variables.
         abandoned_requests: the message numbers of the requests whose reply arrived after the call had timed out.
+        end: when the recording of the code stops, if the run goes on for longer. `states` cover the whole run.
 
     Recordings of version 0.8.0 and earlier lack the attributes from `states` on.
     """
@@ -140,3 +141,7 @@ class Recording(Struct):
     restarted_copies: list[ServerState] = []
     attributes: dict[Variable, list[str]] = {}
     abandoned_requests: list[int] = []
+    end: int | None = None
+
+    def covers(self, at: int) -> bool:
+        return self.begin <= at and (self.end is None or at <= self.end)

@@ -81,11 +81,12 @@ class Changes:
         known = self._published.setdefault(found.number, found)
         if known != found or found not in self._wanted:
             but = (
-                f"{described(known)} was published"
+                f"{described(known, found)} was published"
                 if known != found
                 else "the test never passed that configuration to change_to()"
             )
-            text = f"{host_title(controller.name)} says that {described(found)} is published, but in fact {but}"
+            claimed = described(found) if known == found else described(found, known)
+            text = f"{host_title(controller.name)} says that {claimed} is published, but in fact {but}"
             with self._cluster.examining():
                 raise RIGHT_CONFIGURATION.failed(text, controller.name)
 

@@ -157,7 +157,7 @@ def _path_of(step: Step) -> list[Step]:
     if step.frame.received is not None and not path[-1].turns:  # a handler
         return path
     ends = (number for number, caller in enumerate(path, 1) if caller.code.function.endswith(".do_op"))
-    return path[: next(ends, len(path))]
+    return path[: max(ends, default=len(path))]  # the `do_op` of part 6 calls that of part 5
 
 
 def _turns_of(path: list[Step]) -> dict[tuple[Frame, Code], Values]:

@@ -5,7 +5,11 @@
 3. the steps that wrote what those steps read, or that woke them (writers.py)
 4. the places where work stopped: a wait, a reply or a message of `apply_ch` that led to nothing
 
-In parts 5 and 6, calls in `kvraft` come last, because every request passes through them.
+In parts 1, 5 and 6, a verdict with a subject has other leads (subject_code.py):
+
+1. the last request that changed the subject, at its sender and at its receiver
+2. the verdict's own request, even if it changed nothing, and the client that got its answer
+3. related requests, such as the freeze before an install, if they show other statements
 """
 
 from __future__ import annotations
@@ -27,12 +31,14 @@ from tester.report.causes.service_reactions import handling_of_index
 from tester.report.causes.shown_calls import ALWAYS, FEW_CALLS, USUAL_CALLS, Lead
 from tester.report.causes.starting_points import StartingPoints
 from tester.report.causes.steps import Step
+from tester.report.causes.subject_code import SubjectCode
 from tester.report.causes.writers import Writer, writers_for
 from tester.report.clues.clue import Clue
 
 __all__ = ["Leads"]
 
 _MOST_WRITERS, _MOST_SERVERS = 4, 2
+_MOST_CALLS_OF_A_SUBJECT = 6
 
 
 class Leads:
@@ -70,6 +76,48 @@ class Leads:
             found = [*first, *self._saves_before(first), *likeliest, *self._blamed(findings), *named, *undone]
         others = [*own, *points.hanging_rpcs(), *points.earliest_steps(), *(writer.step for writer in of_guards)]
         return [*found, *self.of_steps(others, FEW_CALLS)]
+
+    def of_subject(self, code: SubjectCode, findings: Sequence[Finding], failing: Step | None = None) -> list[Lead]:
+        """Returns the leads of a concise report. `failing` is the step that has raised the verdict's exception."""
+        points, case = self._points, code.subject.case
+        answer = code.at_receiver(code.witness)
+        # If a server's state is known to be wrong, the other requests have only passed that on.
+        if wrong_state := self.of_steps(points.named_by([finding for finding in findings if finding.is_cause])):
+            return [*wrong_state, *answer]
+        change = [*code.at_sender(code.last_change), *code.at_receiver(code.last_change)]
+        is_blamed = code.witness is not None and code.witness.order == case.verdict.blamed_event and not case.is_waiting
+        leads = [*(answer or code.at_sender(code.witness)), *change] if is_blamed else [*change, *answer]
+        leads += [*self._of_the_client(code, failing), *self.of_steps(points.of_a_wrong_snapshot())]
+        # The storage of part 1A is the lab's own, so what matters of a write there is the worker's task.
+        related = [lead for each in code.related for lead in code.at_receiver(each) or code.at_sender(each)]
+        further = [*related, *self._other_write([*answer, *related], [*leads, *related])]
+        leads += (lead._replace(most_calls=_MOST_CALLS_OF_A_SUBJECT) for lead in further)
+        return [own for lead in leads for own in code.without_trusted(lead)]
+
+    def _other_write(self, readers: Sequence[Lead], known: Sequence[Lead]) -> list[Lead]:
+        """Returns the last write on a server that `readers` depend on. It may come from a timer or a snapshot."""
+        _, writers = self._writers([step for lead in readers for step in lead.steps], known)
+        writes = [writer.step for writer in writers if not (writer.hops or is_clerk(writer.step.of.trail.host))]
+        return [Lead(with_guards(self._graph, write), is_whole=True) for write in writes[:1]]
+
+    def _of_the_client(self, code: SubjectCode, failing: Step | None) -> list[Lead]:
+        """Returns where the verdict's client has raised or waits, or how it has reached a result of its own making."""
+        case = code.subject.case
+        if failing is not None:
+            return [Lead(self._explained(failing), is_whole=True)]
+        if case.is_waiting:
+            return code.at_wait() or code.at_sender(code.witness)
+        for call in (call for call in case.calls if call.name not in ("get", "current", "run")):
+            is_shown = code.last_change is not None and code.last_change.call is call
+            return code.at_result(call) if call is case.calls[0] or not is_shown else []
+        return []
+
+    def with_last_change(self, code: SubjectCode, leads: Sequence[Lead]) -> list[Lead]:
+        """Adds the last change of a key or a lock. It comes first if it is what a clerk waits for."""
+        change = [*code.at_receiver(code.last_change), *code.at_sender(code.last_change)]
+        if code.subject.case.is_waiting:
+            return [*change, *leads]
+        return [*leads, *(lead._replace(most_calls=USUAL_CALLS) for lead in change)]
 
     def _likeliest(self, writers: Sequence[Writer], most_calls: int) -> list[Lead]:
         return self.of_steps((writer.step for writer in writers[:1] if self._is_near(writer)), most_calls)

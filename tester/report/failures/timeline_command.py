@@ -205,6 +205,8 @@ def _watch(
         err.print(
             f"the run is long, so your servers' attributes are recorded only from {recording.begin / 1e9:.3f} s on"
         )
+    if recording.end is not None and (end is None or end > recording.end):
+        err.print(f"the run is long, so your servers' attributes are recorded only up to {recording.end / 1e9:.3f} s")
     _print_rows(out, watch_lines(recording, names, width=out.width, hosts=hosts, start=start, end=end))
 
 

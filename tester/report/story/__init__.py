@@ -5,9 +5,12 @@ trace ------------------listing.py-----> Story with all events of a period
 
 draft.py            collects events, so that a reply brings its request
 earlier_events.py   what the verdict's event contradicts
+subject_rows.py     the requests about the key, shard or file that went wrong
 shown_calls.py      what the calls of the code section handled and changed
 futile_attempts.py  one round of the attempts that get nowhere
 background.py       roles, faults, and the time between the events
+concise.py          fewer rows and lanes for parts 1, 5 and 6
+service_labels.py   the labels of those stories
 roles.py            the rows about roles
 old_stories.py      stories that version 0.8.0 has saved
 listed_messages.py  the arrows of a listing

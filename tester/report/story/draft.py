@@ -20,8 +20,9 @@ from tester.report.clues.clue import JudgedRun
 from tester.report.state.server_states import ServerStates
 from tester.report.story import wording
 from tester.report.story.events import ARROWS, Kind, StoryEvent
-from tester.report.story.labels import BRIEF, Detail
+from tester.report.story.labels import BRIEF, Detail, label
 from tester.report.story.roles import role_changes_in
+from tester.report.story.service_labels import service_label
 
 __all__ = ["Draft"]
 
@@ -33,13 +34,17 @@ class Draft:
 
     Attributes:
         last: the number of the last event that the story may tell.
+        is_concise: see `Subject.is_concise`.
         requests: all requests that were sent until then.
     """
 
-    def __init__(self, trace: RunTrace, verdict: Verdict, last: int, detail: Detail) -> None:
+    def __init__(
+        self, trace: RunTrace, verdict: Verdict, last: int, detail: Detail, *, is_concise: bool = False
+    ) -> None:
         self.trace, self.verdict = trace, verdict
         self.run = JudgedRun(trace, verdict)
         self.last = last
+        self.is_concise = is_concise
         self.states = ServerStates(trace)
         self.role_changes = [change for change in role_changes_in(trace) if change.order <= last]
         # Without observed states the lanes have no headings, so the arrows must name the terms.
@@ -141,9 +146,10 @@ class Draft:
         detail = self._detail if is_decisive else BRIEF
         if is_decisive and self._is_refused_for_its_log(request or message):
             detail = detail._replace(log=True)
-        arrow = wording.arrow(message, request, copy, detail)
+        text = service_label(message, request) if self.is_concise else label(message, request, detail)
+        arrow = wording.labelled_arrow(message, text, copy)
         if arrow.order > self.last:  # it arrives only after the failure
-            arrow = wording.arrow_as_sent(message, request, detail)
+            arrow = wording.arrow_as_sent(message, text)
         known = self.add(arrow)
         if is_decisive:
             known.text = arrow.text
@@ -162,7 +168,7 @@ class Draft:
 
     def _add_call(self, call: Call, number: int) -> StoryEvent:
         has_returned = call.end is not None and call.end_order <= self.last
-        if is_clerk(call.host):
+        if is_clerk(call.host) and not self.is_concise:  # or else the subject chooses the requests
             for request in self._deciding_attempts(call):
                 self.add_exchange(request)
         if not has_returned:

@@ -1,19 +1,15 @@
 """Adds the earlier events that a verdict's event contradicts.
 
-Many verdicts name only their last event. Their fields lead to the others: the index to the history of that entry, the
-term to its election, the key to the last put that succeeded, and the shard to its last move.
+Many verdicts name only their last event. Their fields lead to the others: the index to the history of that entry, and
+the term to its election. For a key, a shard or another subject of a service, see subject_rows.py.
 """
 
 from __future__ import annotations
 
-from labrpc.base.host_names import is_clerk
 from tester.judge.applied_commands import IN_ORDER, SAME_COMMAND, SNAPSHOT_AHEAD, SNAPSHOT_STATE
 from tester.judge.commitment import ON_A_MAJORITY, OWN_TERM
-from tester.judge.trace.message_text import words
-from tester.judge.trace.payload_decoding import err_of
 from tester.judge.trace.raft_exchanges import Append
-from tester.judge.trace.run_elements import Call, Message, Note
-from tester.judge.trace.shard_moves import Move, move_of
+from tester.judge.trace.run_elements import Note
 from tester.report.causes.named_events import answerers, changes_of_leader
 from tester.report.clues.rule_groups import FALSE_LEADER
 from tester.report.story import wording
@@ -30,11 +26,8 @@ _MOST_APPLIES = 3
 def add_earlier_events(draft: Draft, *, is_above_raft: bool, is_stuck: bool) -> None:
     if not is_above_raft:
         _add_events_of_raft(draft, is_stuck=is_stuck)
-        return
-    if not is_stuck:
-        _add_last_put(draft)
-    _add_last_move(draft)
-    _add_what_servers_applied(draft)
+    elif not draft.is_concise:
+        _add_what_servers_applied(draft)
 
 
 def _add_events_of_raft(draft: Draft, *, is_stuck: bool) -> None:
@@ -139,46 +132,6 @@ def _deciding_carriers(draft: Draft, carriers: list[Append]) -> list[Append]:
 
 
 # ------------------------------------------------------------------ services on top of Raft
-
-
-def _add_last_put(draft: Draft) -> None:
-    """Adds the last put that had returned OK before the verdict's last operation, and had the same key."""
-    operations = [call for call in draft.run.named_calls if is_clerk(call.host) and call.name in ("get", "put")]
-    if not operations:
-        return
-    blamed = max(operations, key=lambda call: call.end_order or draft.last)
-    for put in _successful_puts_before(draft, blamed)[-1:]:
-        draft.add_event(put.end_order)
-
-
-def _successful_puts_before(draft: Draft, operation: Call) -> list[Call]:
-    earlier = (call for call in draft.trace.calls if 0 < call.end_order < (operation.end_order or draft.last))
-    return [call for call in earlier if call.name == "put" and call.args[:1] == operation.args[:1] and _is_ok(call)]
-
-
-def _add_last_move(draft: Draft) -> None:
-    """If the verdict is about a shard, adds the requests that have made the steps of its last move."""
-    shard = draft.verdict.facts.get("shard")
-    if shard is None:
-        return
-    done: dict[Move, Message] = {}
-    for request in draft.requests:
-        move = move_of(request.method, request.target, request.body)
-        if move is not None and move.shard == shard and _has_succeeded(draft, request):
-            done.setdefault(move, request)
-    latest = max((move.number for move in done), default=0)
-    for move, request in done.items():
-        if move.number == latest:
-            draft.add_exchange(request)
-
-
-def _has_succeeded(draft: Draft, request: Message) -> bool:
-    reply = draft.reply_to(request)
-    return reply is not None and err_of(reply.body) == "OK"
-
-
-def _is_ok(put: Call) -> bool:
-    return "OK" in words(put.result)
 
 
 def _add_what_servers_applied(draft: Draft) -> None:

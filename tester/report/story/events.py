@@ -73,11 +73,18 @@ class StoryEvent(Struct, omit_defaults=True):
 
 
 class Lane(Struct, frozen=True):
-    """A host of a story. `standing`, such as "leader, term 2", and `shape` describe it before the first event."""
+    """A host of a story. `standing`, such as "leader, term 2", and `shape` describe it before the first event.
+
+    Attributes:
+        title: replaces the host's name. Hosts with the same title, such as "group 2", share a lane.
+        is_drawn: is False for a host whose few rows name it instead.
+    """
 
     host: str
     standing: str = ""
     shape: Shape = Shape.PLAIN
+    title: str = ""
+    is_drawn: bool = True
 
 
 class Story(Struct, frozen=True):

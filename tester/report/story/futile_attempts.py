@@ -8,7 +8,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Sequence
 
 from labrpc.base.code_rules import NO_DEADLOCK
-from labrpc.base.host_names import host_title, is_clerk
+from labrpc.base.host_names import group_of, host_title, is_clerk
 from tester.base.text import seconds
 from tester.judge.trace.message_text import kind_of
 from tester.judge.trace.payload_decoding import err_of
@@ -158,8 +158,16 @@ def _add_waiting_clerks(draft: Draft) -> None:
     named = [call for call in waiting if call.host in draft.verdict.hosts or call.order in draft.verdict.events]
     for call in (named or waiting)[:1]:
         attempts = draft.attempts(call)
-        _add_series(draft, attempts)
+        _add_series(draft, _answered_by_leaders(draft, attempts) if draft.is_concise else attempts)
         _add_silence(draft, call.host, "sends no request", attempts, call.start)
+
+
+def _answered_by_leaders(draft: Draft, requests: list[Message]) -> list[Message]:
+    """Leaves out the search for the leaders of those groups in which one still answers."""
+    replies = ((request, draft.reply_to(request)) for request in requests)
+    answered = {request.number for request, reply in replies if reply and err_of(reply.body) != "WRONG_LEADER"}
+    groups = {group_of(request.target) for request in requests[len(requests) // 2 :] if request.number in answered}
+    return [request for request in requests if request.number in answered or group_of(request.target) not in groups]
 
 
 def _add_unanswered(draft: Draft, host: str) -> None:

@@ -13,7 +13,7 @@ from tester.judge.trace.payload_decoding import err_of
 from tester.judge.trace.raft_exchanges import METHODS, Append, Snapshot, Vote, exchange_of, term_of
 from tester.judge.trace.run_elements import Message
 
-__all__ = ["BRIEF", "Detail", "indices", "label"]
+__all__ = ["BRIEF", "Detail", "indices", "label", "set_fields"]
 
 _MOST_TERMS = 3
 _MOST_ADDED_FIELDS = 3
@@ -87,7 +87,7 @@ def _fields_except(message: Message, names: tuple[str, ...]) -> dict[str, Any]:
     return {name: value for name, value in fields.items() if name not in names}
 
 
-def _set_fields(fields: dict[str, Any], *, keeps_false: bool) -> dict[str, Any]:
+def set_fields(fields: dict[str, Any], *, keeps_false: bool) -> dict[str, Any]:
     """Omits the default values. False may be one too, but it can also take back a yes, as `valid=False` does."""
 
     def is_set(name: str, value: Any) -> bool:
@@ -100,13 +100,13 @@ def _set_fields(fields: dict[str, Any], *, keeps_false: bool) -> dict[str, Any]:
 
 def _added_to_a_vote(vote: Vote, message: Message) -> dict[str, Any]:
     may_be_a_yes = bool(message.reply_to) and (vote.granted or not vote.has_whole_reply)
-    return _set_fields(_fields_except(message, _OF_A_VOTE), keeps_false=may_be_a_yes)
+    return set_fields(_fields_except(message, _OF_A_VOTE), keeps_false=may_be_a_yes)
 
 
 def _added_to_an_append(append: Append) -> dict[str, Any]:
     if append.is_snapshot:  # `done=False` marks a piece
-        return _set_fields(_fields_except(append.message, _OF_A_SNAPSHOT), keeps_false=True)
-    return _set_fields(_fields_except(append.message, _OF_AN_APPEND), keeps_false=False)
+        return set_fields(_fields_except(append.message, _OF_A_SNAPSHOT), keeps_false=True)
+    return set_fields(_fields_except(append.message, _OF_AN_APPEND), keeps_false=False)
 
 
 def _added_to_an_append_reply(append: Append, detail: Detail) -> dict[str, Any]:
@@ -114,7 +114,7 @@ def _added_to_an_append_reply(append: Append, detail: Detail) -> dict[str, Any]:
     # These tell the leader where to go on, even if they are 0.
     if append.is_refused and detail.log and append.reply_term == append.term:
         return fields
-    return _set_fields(fields, keeps_false=not append.is_refused)
+    return set_fields(fields, keeps_false=not append.is_refused)
 
 
 def _added_to_another_message(message: Message) -> dict[str, Any]:
@@ -123,11 +123,11 @@ def _added_to_another_message(message: Message) -> dict[str, Any]:
     fields = fields_beside_the_label(message)
     has_failed = hasattr(message.body, "err") and err_of(message.body) != "OK"
     if has_failed or message.method in ("KV.get", "KV.put"):
-        return _set_fields(fields, keeps_false=False)
+        return set_fields(fields, keeps_false=False)
     if message.reply_to and message.method in ("KV.prepare", "KV.finish"):
         # These replies often share their class with that of `decide`, but have no decision to tell.
         fields = {name: value for name, value in fields.items() if value or not name.startswith("commit")}
-    return _set_fields(fields, keeps_false=True)
+    return set_fields(fields, keeps_false=True)
 
 
 def _is_about_a_task(message: Message) -> bool:
@@ -141,7 +141,7 @@ def _without_unset_fields(body: Any) -> Any:
     if isinstance(body, Record):
         return Record(body.wire_name, _without_unset_fields(body.fields))
     if isinstance(body, dict) and all(isinstance(name, str) for name in body):
-        return {name: _without_unset_fields(value) for name, value in _set_fields(body, keeps_false=True).items()}
+        return {name: _without_unset_fields(value) for name, value in set_fields(body, keeps_false=True).items()}
     return body
 
 

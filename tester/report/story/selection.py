@@ -1,6 +1,6 @@
 """Chooses the events that tell the story of a failure. They are chosen by cause, and have no weights.
 
-    1. the events of the verdict, of its best clue, and the earlier ones that they contradict
+    1. the events of the verdict, of its best clue, and the history of its entry, election or subject
     2. the message that each shown call handles or sends, and what the call changes
     3. if the failure is that nothing happened: one round of the futile attempts
     4. the faults and the changes of role that these events depend on
@@ -30,6 +30,7 @@ from tester.report.causes.named_events import answerers, is_above_raft
 from tester.report.clues.rule_groups import STALLED
 from tester.report.story import listing, wording
 from tester.report.story.background import add_faults, add_roles, folds, move_overtaken_arrows
+from tester.report.story.concise import concise_events, with_group_lanes
 from tester.report.story.draft import Draft
 from tester.report.story.earlier_events import add_earlier_events
 from tester.report.story.events import Kind, Story, StoryEvent, in_order
@@ -37,6 +38,8 @@ from tester.report.story.futile_attempts import add_futile_attempts
 from tester.report.story.labels import Detail
 from tester.report.story.lanes import LaneStates
 from tester.report.story.shown_calls import add_shown_calls
+from tester.report.story.subject_rows import add_subject
+from tester.report.subjects.choice import subject_of
 
 __all__ = ["story_of"]
 
@@ -61,11 +64,15 @@ def story_of(
         return Story()
     causes = causes or Causes()
     is_of_a_service = is_above_raft(trace, verdict)
-    draft = Draft(trace, verdict, _last_event(trace, verdict), _detail_for(verdict))
+    subject = causes.subject or subject_of(trace, verdict)
+    is_concise = subject is not None and subject.is_concise
+    draft = Draft(trace, verdict, _last_event(trace, verdict), _detail_for(verdict), is_concise=is_concise)
     _add_verdict(draft)
     for number in remarked:
         if number <= draft.last:
             draft.add_event(number)
+    if subject is not None:
+        add_subject(draft, subject, causes.effects)
     add_earlier_events(draft, is_above_raft=is_of_a_service, is_stuck=_is_stuck(verdict))
     add_shown_calls(draft, causes.brief_chain, causes.deciding)
     if _is_stuck(verdict):
@@ -74,6 +81,10 @@ def story_of(
         _add_last_events(draft)
     suspects = _suspects(draft, causes)
     add_faults(draft, suspects)
+    if subject is not None and is_concise:
+        move_overtaken_arrows(draft)
+        events = concise_events(draft.events, subject)
+        return with_group_lanes(LaneStates(trace).story(_by_importance(events, suspects), events, scenario))
     add_roles(draft, suspects)
     move_overtaken_arrows(draft)
     events = [*draft.events, *folds(draft)]
@@ -172,6 +183,8 @@ def _suspects(draft: Draft, causes: Causes) -> list[str]:
     answering = sorted(answerers(draft.trace, draft.verdict))
     told = {host for event in draft.events for host in event.hosts}
     hosts = [*draft.verdict.hosts, *answering, *(link.host for link in causes.brief_chain), *failing]
+    if draft.is_concise:  # a client that is cut off leaves its move, commit or task half done
+        hosts += sorted(filter(is_clerk, told))
     return [host for host in dict.fromkeys(hosts) if host in told or (host and host == draft.run.host)]
 
 

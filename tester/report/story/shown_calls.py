@@ -9,8 +9,7 @@ from __future__ import annotations
 from collections.abc import Collection, Iterator, Sequence
 
 from labrpc.base.host_names import is_clerk
-from tester.judge.trace.payload_decoding import err_of
-from tester.judge.trace.run_elements import Call, Message, Note
+from tester.judge.trace.run_elements import Message, Note
 from tester.report.causes.chain import Link
 from tester.report.story.draft import Draft
 from tester.report.story.events import Kind, StoryEvent
@@ -36,13 +35,35 @@ def _events_of(draft: Draft, link: Link, deciding: Collection[str]) -> Iterator[
     """Adds the events of one call. Yields them in the order in which they should get its number."""
     if link.is_failing:
         yield from (event for event in draft.events if event.is_failure and event.host == link.host)
+    if results := _result_of_the_answer(draft, link):
+        yield from results
+        return
+    yield from _changes_of_the_subject(draft, link)
     made = _made(draft, link)
     if made is not None and made.is_failure:
         yield made
-    yield from _handled(draft, link)
+    if made is None or not draft.is_concise:  # there the last reply that a client got is often about something else
+        yield from _handled(draft, link)
     if made is not None:
         yield made
-    yield from _change(draft, link, deciding, has_failed=made is not None and made.is_failure)
+    if made is None or not (draft.is_concise or _changes_of_the_subject(draft, link)):
+        yield from _change(draft, link, deciding, has_failed=made is not None and made.is_failure)
+
+
+def _changes_of_the_subject(draft: Draft, link: Link) -> list[StoryEvent]:
+    """Returns the row for what the call has changed while it answered a request about the subject."""
+    rows = (event for event in draft.events if event.kind == Kind.CHANGE)
+    return [row for row in rows if (row.host, row.order) == (link.host, link.event)]
+
+
+def _result_of_the_answer(draft: Draft, link: Link) -> list[StoryEvent]:
+    """If the call has answered a get, returns the row of that get's result, which then needs no arrows."""
+    reply = draft.element(link.event)
+    if not (draft.is_concise and isinstance(reply, Message) and reply.reply_to and reply.method == "KV.get"):
+        return []
+    ends = {call.end_order for call in draft.run.named_calls if call.host == reply.target and call.order < reply.order}
+    is_drawn = any(event.order == reply.order for event in draft.events)
+    return [event for event in draft.events if event.is_failure and event.order in ends and not is_drawn]
 
 
 def _made(draft: Draft, link: Link) -> StoryEvent | None:
@@ -53,20 +74,7 @@ def _made(draft: Draft, link: Link) -> StoryEvent | None:
     # Almost every call saves, so a save is told only if the verdict is about it.
     if isinstance(element, Note) and element.kind == "save" and link.event not in draft.verdict.events:
         return None
-    if isinstance(element, Call) and element.name == "commit":
-        _add_each_phase(draft, element)
     return draft.add_event(link.event)
-
-
-def _add_each_phase(draft: Draft, commit: Call) -> None:
-    """Adds the last successful request of each method. A transaction's decision is neither its first nor its last."""
-    request_by_method = {}
-    for request in draft.attempts(commit):
-        reply = draft.reply_to(request)
-        if request.method != "KV.get" and reply is not None and reply.arrivals and err_of(reply.body) == "OK":
-            request_by_method[request.method] = request
-    for request in request_by_method.values():
-        draft.add_exchange(request)
 
 
 def _handled(draft: Draft, link: Link) -> list[StoryEvent]:

@@ -12,7 +12,7 @@ from typing import NamedTuple
 
 from msgspec.structs import replace
 
-from labrpc.base.host_names import host_order, host_title
+from labrpc.base.host_names import group_of, host_order, host_title, is_clerk
 from labrpc.virtual.untrusted_child import harmless
 from tester.base.text import shortened
 from tester.report.story.events import ARROWS, Kind, Lane, Shape, Story, StoryEvent
@@ -29,16 +29,17 @@ _TIMES = {Kind.FOLD: "…", Kind.REPEAT: "↻"}
 
 
 class Column(NamedTuple):
-    """A lane of the diagram. It has several `hosts` if they share it."""
+    """A lane of the diagram. It has several `hosts` if they share it, for lack of room or because they are a group."""
 
     hosts: tuple[str, ...]
     title: str
     subtitle: str
     shape: Shape
+    is_a_group: bool = False
 
     @property
     def is_shared(self) -> bool:
-        return len(self.hosts) > 1
+        return len(self.hosts) > 1 and not self.is_a_group
 
 
 @dataclass
@@ -80,7 +81,9 @@ class Layout:
     def rows(self) -> Iterator[Row]:
         open_rows: list[Row] = []
         for event in self._story.events:
-            if not self._joins(open_rows, event):
+            if event.host and event.host not in self._places:
+                open_rows.append(Row(replace(event, text=f"{host_title(event.host)}: {event.text}"), [], []))
+            elif not self._joins(open_rows, event):
                 open_rows.append(Row(event, [event.host] if event.host else [], [event.target] if event.target else []))
             if len(open_rows) > _LOOK_BACK:
                 yield open_rows.pop(0)
@@ -97,11 +100,16 @@ class Layout:
     def shapes(self, row: Row) -> list[Shape]:
         """Returns the shape of each column's lane in `row`."""
         known = row.event.shapes
-        return [Shape.PLAIN if column.is_shared else known.get(column.hosts[0], Shape.PLAIN) for column in self.columns]
+        return [
+            Shape.PLAIN if column.is_shared or column.is_a_group else known.get(column.hosts[0], Shape.PLAIN)
+            for column in self.columns
+        ]
 
     def label(self, row: Row) -> str:
         """Returns all that a row says. It names the hosts that the columns do not identify."""
-        if not any(self._is_shared(host) for host in (*row.hosts, *row.targets)):
+        needs_names = row.event.kind == Kind.FAULT or (bool(row.targets) and not self.is_arrow(row))
+        is_about_a_member = needs_names and any(self.columns[place].is_a_group for place in self.places(row.hosts))
+        if not is_about_a_member and not any(self._is_shared(host) for host in (*row.hosts, *row.targets)):
             return row.marks + row.text
         if not self.is_arrow(row):
             return f"{row.marks}{row.who}: {row.text}"
@@ -158,13 +166,25 @@ def _must_stay_before(row: Row, event: StoryEvent) -> bool:
 
 
 def _columns(lanes: Sequence[Lane], most: int) -> list[Column]:
-    own, others = (lanes, []) if len(lanes) <= most else (lanes[: most - 1], lanes[most - 1 :])
-    in_order = sorted(own, key=lambda lane: host_order(lane.host))
-    columns = [Column((lane.host,), host_title(lane.host), lane.standing, lane.shape) for lane in in_order]
+    lanes_by_title: dict[str, list[Lane]] = {}
+    for lane in (lane for lane in lanes if lane.is_drawn):
+        lanes_by_title.setdefault(lane.title or host_title(lane.host), []).append(lane)
+    wanted = [_column(title, members) for title, members in lanes_by_title.items()]
+    own, others = (wanted, []) if len(wanted) <= most else (wanted[: most - 1], wanted[most - 1 :])
+    columns = sorted(own, key=lambda column: host_order(column.hosts[0]))
+    clients = [column for column in columns if is_clerk(column.hosts[0])]
+    if len(clients) > 1 and any(lane.title for lane in lanes):  # then the arrows of two clients do not cross
+        columns.remove(clients[0])
+        columns.insert(0, clients[0])
     if others:
-        hosts = tuple(lane.host for lane in others)
+        hosts = tuple(host for column in others for host in column.hosts)
         columns.append(Column(hosts, "others", _listed(hosts), Shape.PLAIN))
     return columns
+
+
+def _column(title: str, lanes: Sequence[Lane]) -> Column:
+    first, hosts = lanes[0], tuple(lane.host for lane in lanes)
+    return Column(hosts, title, first.standing, first.shape, is_a_group=bool(first.title and group_of(first.host)))
 
 
 def _listed(hosts: Iterable[str]) -> str:

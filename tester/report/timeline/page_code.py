@@ -45,6 +45,7 @@ def code_of(recording: Recording | None, hosts: Sequence[str]) -> dict[str, Any]
     files = {site.rpartition(":")[0] for site in sites.all}
     return {
         "begin": recording.begin,
+        "end": recording.end,
         "changes": changes,
         "origins": origins,
         "places": rows,

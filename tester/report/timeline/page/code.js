@@ -59,9 +59,13 @@ function fillFields() {
     around("thead", around("tr", node("th"), ...columns.map((host) => node("th", hostName(host))))),
     around("tbody", ...[...parts.values()].flat()),
   );
-  element("fields-of").textContent = state.cursor < code.begin
-    ? `are recorded from ${seconds(code.begin, 1e6)} s on`
-    : "yellow: just changed; click for the line";
+  element("fields-of").textContent = fieldsHint();
+}
+
+function fieldsHint() {
+  if (state.cursor < code.begin) return `are recorded from ${seconds(code.begin, 1e6)} s on`;
+  if (code.end && state.cursor > code.end) return `as at ${seconds(code.end, 1e6)} s, where the recording ends`;
+  return "yellow: just changed; click for the line";
 }
 
 listen(element("fields"), "click", ({ target: { dataset } }) => {

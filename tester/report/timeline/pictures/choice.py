@@ -11,15 +11,20 @@ from tester.judge.graded_rules import FEW_RPCS
 from tester.judge.progress import APPLIED_IN_TIME
 from tester.judge.trace.run_elements import RunTrace
 from tester.report.story.events import Story
+from tester.report.subjects.choice import subject_of
+from tester.report.subjects.subject import Subject
 from tester.report.timeline.pictures.log_rows import is_about_the_disk, restarted_copy
 from tester.report.timeline.pictures.logs import logs_picture
 from tester.report.timeline.pictures.operations import operations_picture
 from tester.report.timeline.pictures.picture import Picture, Scene
+from tester.report.timeline.pictures.subject_table import table_picture
 
 __all__ = ["picture_of"]
 
 
-def picture_of(trace: RunTrace, verdict: Verdict, story: Story | None = None) -> Picture | None:
+def picture_of(
+    trace: RunTrace, verdict: Verdict, story: Story | None = None, subject: Subject | None = None
+) -> Picture | None:
     """Draws the state at the failing event of `story`, or else at the end of the run.
 
     Returns None if no state explains the failure, as for a double vote, an exception or a data race.
@@ -30,6 +35,11 @@ def picture_of(trace: RunTrace, verdict: Verdict, story: Story | None = None) ->
     scene = Scene(trace, verdict, max(failure_times, default=None))
     if restarted_copy(scene) is not None:
         return logs_picture(scene)
+    if subject := subject or subject_of(trace, verdict):
+        if table := subject.table():
+            return table_picture(table)
+        if subject.is_concise:  # the operations would only repeat the diagram
+            return None
     if not is_about_the_disk(scene) and (picture := operations_picture(scene)):
         return picture
     return logs_picture(scene) if trace.has_raft and _is_about_logs(scene) else None

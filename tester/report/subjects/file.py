@@ -1,0 +1,119 @@
+"""Describes a file of a MapReduce job: the task that wrote it, and the task that wrote the input of that one."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from dataclasses import dataclass, field
+from difflib import SequenceMatcher
+
+from tester.judge.job_output import ALL_KEYS
+from tester.report.subjects.subject import Case, Subject
+from tester.report.subjects.traffic import Exchange
+
+__all__ = ["File"]
+
+_MOST_VERSIONS = 2
+
+
+@dataclass(eq=False)
+class _Task:
+    """What a worker did in the storage between two of its requests to the coordinator."""
+
+    assignment: Exchange | None
+    reads: list[Exchange] = field(default_factory=list)
+    report: Exchange | None = None
+
+
+@dataclass(eq=False)
+class _Version:
+    """The contents that `task` has written. `requests` are the write, and the renames that have led to `name`."""
+
+    name: str
+    task: _Task
+    requests: list[Exchange]
+
+
+class File(Subject):
+    """A file is followed back through the storage. If it was never written, the last task to end stands in."""
+
+    def __init__(self, case: Case, name: str) -> None:
+        super().__init__(case)
+        self._tasks: list[_Task] = []
+        self._versions: dict[str, list[_Version]] = defaultdict(list)
+        self._read_the_storage()
+        self._name = name or self._latest_output()
+        self._lineage = self._versions[self._name][-_MOST_VERSIONS:]
+        self._input = self._likeliest_input(self._lineage[-1].task) if self._lineage else None
+        if self._input is not None:
+            self._lineage[:0] = self._before(self._input)[-_MOST_VERSIONS:]
+        self._stand_in = None if self._lineage else self._likeliest_task()
+
+    def _read_the_storage(self) -> None:
+        current_tasks: dict[str, _Task] = defaultdict(lambda: _Task(None))
+        for exchange in (each for each in self.case.exchanges if each.reply):
+            task = current_tasks[exchange.sender]
+            match exchange.request.method, exchange.request.body, exchange.reply and exchange.reply.body:
+                case "Storage.read", str(), _:
+                    task.reads.append(exchange)
+                case "Storage.begin_write", (str(name), *_), _:
+                    self._versions[name].append(_Version(name, task, [exchange]))
+                case "Storage.rename", (str(old), str(new)), True:
+                    for source in self._versions[old][-1:]:
+                        self._versions[new].append(_Version(new, source.task, [*source.requests, exchange]))
+                case _ if exchange.request.target == "coordinator":
+                    task.report = exchange
+                    self._tasks.append(task)
+                    current_tasks[exchange.sender] = _Task(exchange)
+
+    def _latest_output(self) -> str:
+        outputs = (name for name, versions in self._versions.items() if name.startswith("out-") and versions)
+        return max(outputs, key=lambda name: self._versions[name][-1].requests[-1].order, default="")
+
+    def _before(self, read: Exchange) -> list[_Version]:
+        return [version for version in self._versions[read.request.body] if version.requests[-1].order < read.order]
+
+    def _likeliest_input(self, task: _Task) -> Exchange | None:
+        """Returns the task's read of the file that had been written most often. Among equals, the last one wins."""
+        reads = [read for read in reversed(task.reads) if self._before(read)]
+        return max(reads, key=lambda read: len(self._before(read)), default=None)
+
+    def _likeliest_task(self) -> _Task | None:
+        """Returns the ended task that wrote the most similar name, or else the last one that has reported anything."""
+        likeness: dict[_Task, int] = defaultdict(int)
+        for version in (version for versions in self._versions.values() for version in versions):
+            likeness[version.task] = max(
+                likeness[version.task], SequenceMatcher(None, version.name, self._name).find_longest_match().size
+            )
+        reported = [task for task in self._tasks if task.reads or (task.report and task.report.request.body)]
+        return max(reversed(reported), key=lambda task: likeness[task], default=None)
+
+    def touches(self, exchange: Exchange) -> bool:
+        if self._stand_in is not None:
+            return exchange in (self._stand_in.assignment, self._stand_in.report)
+        is_a_step = any(exchange in (version.task.assignment, version.requests[-1]) for version in self._lineage)
+        return is_a_step or exchange is self._input
+
+    def last_right(self) -> int:
+        return 0
+
+    def may_change(self, exchange: Exchange) -> bool:
+        if self._stand_in is not None:
+            return exchange is self._stand_in.report
+        return any(exchange is version.requests[-1] for version in self._lineage)
+
+    @property
+    def witness(self) -> Exchange | None:
+        """The coordinator's last answer matters only if the file was not ready, because it let the worker go on."""
+        if self._lineage and self._lineage[-1].task.report is not None:
+            # Keys are missing if the coordinator hands out a reduce task before all of its input is there.
+            return self._lineage[-1].task.assignment if self.case.verdict.breaks(ALL_KEYS) else None
+        answers = [each for each in self.case.exchanges if each.request.target == "coordinator" and each.reply]
+        own_answers = [each for each in answers if each.sender in self.case.verdict.hosts[-1:]]
+        return next(reversed(own_answers or answers), None)
+
+    def related_to(self, change: Exchange) -> list[Exchange]:
+        """Returns the write of the input, and the report on which the coordinator's suspect answer was based."""
+        writes = [self._before(self._input)[-1].requests[-1]] if self._input else []
+        answered_at = self.witness.order if self.witness else 0
+        reports = [task.report for task in self._tasks if task.reads and task.report]
+        return [*writes, *[report for report in reports if report.order < answered_at][-1:]]
