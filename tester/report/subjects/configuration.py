@@ -11,7 +11,6 @@ from labrpc.base.host_names import host_title
 from tester.base.text import seconds
 from tester.judge.trace.message_text import words
 from tester.report.clues.clue import Clue
-from tester.report.subjects.key import version_after
 from tester.report.subjects.subject import Case, Subject, Table
 from tester.report.subjects.traffic import Exchange
 
@@ -79,7 +78,7 @@ class Configuration(Subject):
         if len(versions) < 2:  # the diagram says as much
             return None
         columns = "version", "value", "written by"
-        rows = [(version_after(put), self._value_of(put), host_title(put.sender)) for put in versions]
+        rows = [(_version_after(put), self._value_of(put), host_title(put.sender)) for put in versions]
         marked_row = len(rows) - 1 if self.clue() else None
         return Table(f"The key {words(versions[0].asked.get('key'))}", columns, rows, marked_row)
 
@@ -103,6 +102,11 @@ class Configuration(Subject):
                 )
                 return Clue(text, (put.request.order,), (put.sender,))
         return None
+
+
+def _version_after(put: Exchange) -> str:
+    version = put.asked.get("version")
+    return str(version + 1) if type(version) is int else "?"
 
 
 def is_stored(exchange: Exchange) -> bool:

@@ -9,7 +9,7 @@ from tester.report.clues.clue import Clue
 from tester.report.subjects.subject import Case, Subject, Table
 from tester.report.subjects.traffic import Exchange
 
-__all__ = ["Key", "Lock", "version_after"]
+__all__ = ["Key", "Lock"]
 
 
 class Key(Subject):
@@ -53,8 +53,11 @@ class Lock(Key):
     def table(self) -> Table | None:
         if not (self.case.is_waiting and self._puts):  # two holders are clearer as bars
             return None
-        rows = [(version_after(put), words(put.asked.get("value"), 40), _writer(put)) for put in self._puts[-3:]]
-        return Table(f"The lock {self.key!r}", ("version", "value", "written by"), rows)
+        rows = [
+            (seconds((put.reply or put.request).sent), words(put.asked.get("value"), 40), _writer(put))
+            for put in self._puts[-3:]
+        ]
+        return Table(f"The lock {self.key!r}", ("at", "value", "written by"), rows)
 
     def clue(self) -> Clue | None:
         if not (self.case.is_waiting and self._puts):
@@ -69,11 +72,6 @@ class Lock(Key):
         if put.call.end is None:
             text += f"; that {put.call.name}() has not returned"
         return Clue(text, (put.order,), (put.sender,))
-
-
-def version_after(put: Exchange) -> str:
-    version = put.asked.get("version")
-    return str(version + 1) if type(version) is int else "?"
 
 
 def _writer(put: Exchange) -> str:

@@ -54,6 +54,12 @@ class Check(Enum):
     FOLD_IS_TRUE = "story: a fold has that length, and hides exactly the requests that it counts"
     REPEAT_IS_TRUE = "story: the journal has at least that many attempts, or that silence"
 
+    # subject_checks.py
+    SERVICE_LABEL = "subject: a label agrees with its request, and with an answer that has arrived"
+    MOVE_ROW = "subject: a controller got those answers to a move, and no group accepted a step that is called missing"
+    SUBJECT_TABLE = "subject: the run has the put, step, commit and get in a row of the table"
+    SUBJECT_CLUE = "subject: the host that is said to have spoiled or blocked the subject has done that"
+
     # named_events.py
     VERDICT_HAS_EVENTS = "a verdict names an event"
     BLAMED_EVENT = "the event that a verdict blames is one of its events"

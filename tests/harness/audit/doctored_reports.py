@@ -19,7 +19,7 @@ from tester.report.failures.report import Report
 from tester.report.story.events import Kind, Shape, StoryEvent
 from tests.harness.audit import whole_report
 from tests.harness.audit.checks import Audit, Check
-from tests.harness.audit.failures import Failure, witnessed_failures
+from tests.harness.audit.failures import CATCHES, Failure, witnessed_failures
 from tests.harness.solutions import plant_mutant
 
 _EMPTIED_LOG = "handler-replaces-the-tail", "test_lost_appends"
@@ -28,6 +28,9 @@ _WRONG_ENTRY = "only-the-length-of-the-log-is-checked", "test_leader_failure"
 _REPLACED_ENTRIES = "sender-counts-an-old-reply", "test_rejoin"
 _NO_LEADER = "vote-outlives-its-term", "test_re_election"
 _LOST_VOTE = "vote-not-saved", "test_persist_basic"
+_OLD_CONFIGURATION = "one-key-published-at-any-version", "test_old_controllers"
+_HELD_LOCK = "acquire-waits-for-itself", CATCHES["acquire-waits-for-itself"][0]
+_HALF_A_COMMIT = "decided-at-the-locked-key", CATCHES["decided-at-the-locked-key"][0]
 
 Change = Callable[[Report], Report]
 
@@ -66,6 +69,14 @@ def _texts(old: str, new: str) -> Change:
         lines = [Text(line.plain.replace(old, new)) for line in report.picture.lines]
         picture = report.picture._replace(title=report.picture.title.replace(old, new), lines=lines)
         return dataclasses.replace(report, story=replace(report.story, events=rows), picture=picture)
+
+    return change
+
+
+def _clues(old: str, new: str) -> Change:
+    def change(report: Report) -> Report:
+        clues = [dataclasses.replace(clue, text=clue.text.replace(old, new)) for clue in report.causes.clues]
+        return dataclasses.replace(report, causes=report.causes._replace(clues=clues))
 
     return change
 
@@ -141,6 +152,15 @@ CASES = [
     Case(Check.FOLD_IS_TRUE, _row(Kind.FOLD, text="99.0 s later"), _WRONG_ENTRY),
     Case(Check.FOLD_IS_TRUE, _texts(" heartbeats", "0 heartbeats"), _WRONG_ENTRY),
     Case(Check.REPEAT_IS_TRUE, _row(Kind.REPEAT, text="no server asks for votes"), _NO_LEADER),
+    Case(Check.SERVICE_LABEL, _texts(": OK", ": VERSION"), _OLD_CONFIGURATION),
+    Case(Check.SERVICE_LABEL, _texts("commits=False", "commits=True"), _HALF_A_COMMIT),
+    Case(Check.MOVE_ROW, _texts("deleted", "not deleted"), _OLD_CONFIGURATION),
+    Case(Check.MOVE_ROW, _texts("from group ", "from group 9"), _OLD_CONFIGURATION),
+    Case(Check.SUBJECT_TABLE, _texts("configuration 5", "configuration 9"), _OLD_CONFIGURATION),
+    Case(Check.SUBJECT_TABLE, _texts("version 1", "version 8"), _HALF_A_COMMIT),
+    Case(Check.SUBJECT_TABLE, _texts("clerk ", "clerk 9"), _HELD_LOCK),
+    Case(Check.SUBJECT_CLUE, _clues("over configuration ", "over configuration 9"), _OLD_CONFIGURATION),
+    Case(Check.SUBJECT_CLUE, _clues("clerk ", "clerk 9"), _HELD_LOCK),
     Case(Check.CHART, _last_state(role="C")),
     Case(Check.CHART, _last_state(commit=9)),
     Case(Check.CHART, _last_state(log=Log(1, ((9, 3),))), _WRONG_ENTRY),

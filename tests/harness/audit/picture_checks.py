@@ -10,6 +10,7 @@ from tests.harness.audit.designs import Log, State
 from tests.harness.audit.failures import Failure
 from tests.harness.audit.raw_journal import is_rounded
 from tests.harness.audit.state_checks import describes, has_standing_at
+from tests.harness.audit.subject_checks import TABLES
 
 REAL_LOGS, SENT_ENTRIES, _STATE = "The logs at", "Entries sent or acknowledged by", "The state at"
 _NAME = re.compile(r"  server (\S+)")
@@ -30,7 +31,7 @@ class _Row:
 
 def examine(failure: Failure, audit: Audit) -> None:
     picture = failure.report.picture
-    if picture is None or picture.title.startswith("The operations"):
+    if picture is None or picture.title.startswith(("The operations", *TABLES)):
         return
     moment = next(row.at for row in failure.report.story.events if row.is_failure)
     kind = picture.title.removesuffix(f" {moment / 1e9:.3f} s")

@@ -69,7 +69,7 @@ def _examine_lanes(failure: Failure, audit: Audit) -> None:
     if failure.report.recording is None:
         headings = {lane.standing for lane in story.lanes} - {"", "down"}
         audit.add(Check.NO_GUESSED_ROLE, not (shown_roles or headings), story.lanes)
-    for lane in story.lanes:
+    for lane in (lane for lane in story.lanes if not lane.title.startswith("group")):  # a group has no role
         moments = story.events[0].at - 1, story.events[0].at
         has_shape = any(_has_shape(failure, lane.host, at, lane.shape, shown_roles) for at in moments)
         has_standing = any(has_standing_at(failure, lane.host, at, lane.standing) for at in moments)

@@ -8,13 +8,15 @@ from typing import Any
 
 from labrpc.base.host_names import host_title
 from labrpc.wire import journal
+from tester.report.causes.chain import Link
 from tester.report.story.events import ARROWS, Kind, Story, StoryEvent
 from tests.harness.audit.checks import Audit, Check
 from tests.harness.audit.deeds import fields_of, is_refusal
 from tests.harness.audit.failures import Failure
 from tests.harness.audit.journal_facts import APPEND, INSTALL, VOTE
-from tests.harness.audit.raw_journal import is_rounded
+from tests.harness.audit.raw_journal import decoded, is_rounded
 from tests.harness.audit.state_checks import LOG_ROW
+from tests.harness.audit.subject_checks import MOVE_ROW
 
 _NOTES = {
     r"applies .*": journal.Applied,
@@ -40,12 +42,12 @@ def examine(story: Story, failure: Failure, audit: Audit) -> None:
     run, links = _Run(failure), failure.report.causes.brief_chain
     for place, event in enumerate(story.events):
         if event.call:
-            audit.add(Check.CALL_OF_AN_EVENT, links[event.call - 1].host in event.hosts, event)
+            audit.add(Check.CALL_OF_AN_EVENT, run.involves(event, links[event.call - 1]), event)
         if event.kind in ARROWS:
             run.examine_arrow(event, audit)
         elif event.kind == Kind.FOLD:
             audit.add(Check.FOLD_IS_TRUE, run.has_fold(event, *story.events[place - 1 : place + 2 : 2], story), event)
-        elif event.kind != Kind.ROLE and not LOG_ROW.fullmatch(event.text):  # state_checks.py has those
+        elif event.kind != Kind.ROLE and not (LOG_ROW.fullmatch(event.text) or MOVE_ROW.fullmatch(event.text)):
             check, holds = run.judge(event)
             audit.add(check, holds, event)
 
@@ -64,6 +66,16 @@ class _Run:
         """Returns the journal's event that `event` claims to be, or None if that happened at another time."""
         raw = self._events[event.order - 1] if 0 < event.order <= len(self._events) else None
         return raw if raw is not None and raw.at == event.at else None
+
+    def involves(self, event: StoryEvent, call: Link) -> bool:
+        """The result of a get also involves the server whose answer has that result."""
+        if call.host in event.hosts or not call.event:
+            return call.host in event.hosts
+        answer, result = self._events[call.event - 1], self._raw(event)
+        is_its_answer = (
+            type(answer) is journal.Sent and answer.target == event.host and type(result) is journal.Returned
+        )
+        return is_its_answer and decoded(result)[1] == fields_of(answer).get("version", decoded(result)[1])
 
     # -------------------------------------------------------------- arrows
 
@@ -160,6 +172,11 @@ class _Run:
         ):
             name, edit = change.field.rpartition(".")[2], change.edit
             if event.text in (change.text, f"{name} = {change.value}"):
+                return True
+            # The row of a subject may quote only the first item of a change, and omit the path to its shard.
+            quoted = re.escape(event.text.removesuffix(" is set"))
+            ending = " = " if event.text.endswith(" is set") else "(, |$)"
+            if re.match(quoted + ending, re.sub(r"\w+\[\d\d?\]\.", "", change.text)):
                 return True
             if edit is not None and name in event.text:
                 lengths = f"length {edit.old_length} → {edit.new_length}"

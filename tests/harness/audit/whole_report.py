@@ -13,6 +13,7 @@ from tests.harness.audit import (
     picture_checks,
     state_checks,
     story_checks,
+    subject_checks,
     verdict_checks,
 )
 from tests.harness.audit.checks import Audit
@@ -35,6 +36,7 @@ def examine(failure: Failure, audit: Audit) -> None:
     calls.examine(failure, audit)
     story_checks.examine(failure.report.story, failure, audit)
     state_checks.examine(failure, audit)
+    subject_checks.examine(failure, audit)
     picture_checks.examine(failure, audit)
     sentences = [(finding.text, finding.events) for finding in causes.findings]
     for clue in causes.clues:
@@ -54,7 +56,7 @@ def _count_what_is_shown(failure: Failure, audit: Audit) -> None:
         audit.shown["real logs"] += 1
     elif title.startswith(picture_checks.SENT_ENTRIES):
         audit.shown["sent entries"] += 1
-    servers = {lane.host for lane in report.story.lanes if failure.witness.spans[lane.host]}
+    servers = {lane.host for lane in report.story.lanes if failure.witness.spans[lane.host] and not lane.title}
     audit.shown["lanes"] += len(servers)
     audit.shown["lanes with roles"] += len(servers & {state.host for state in report.trace.states if state.role})
 
