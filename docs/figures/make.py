@@ -9,37 +9,49 @@ from __future__ import annotations
 import sys
 from pathlib import Path
 
+import abandoned_lock
+import abandoned_move
 import follower_behind_snapshot
 import forgetful_snapshot
 import forgotten_vote
 import grading_run
+import half_a_transfer
 import layers
+import moving_shard
 import one_request
-import one_rpc
 import overwritten_entry
 import preemption
 import raft_log
 import retried_put
+import rival_controllers
 import split_vote
+import two_attempts
 import two_histories
+import unanswered_calls
 
 __all__ = ["FIGURES", "made_files"]
 
 FOLDER = Path(__file__).parent
 FIGURES = (
+    abandoned_lock,
+    abandoned_move,
     follower_behind_snapshot,
     forgetful_snapshot,
     forgotten_vote,
     grading_run,
+    half_a_transfer,
     layers,
+    moving_shard,
     one_request,
-    one_rpc,
     overwritten_entry,
     preemption,
     raft_log,
     retried_put,
+    rival_controllers,
     split_vote,
+    two_attempts,
     two_histories,
+    unanswered_calls,
 )
 
 

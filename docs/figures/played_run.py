@@ -14,6 +14,7 @@ from fnmatch import fnmatchcase
 from pathlib import Path
 from tempfile import TemporaryDirectory
 
+from labrpc.base.host_names import host_title
 from labrpc.base.verdict import Verdict
 from tester.clusters.run import Options, Plan, Run, Stretch
 from tester.instructor import mutants
@@ -73,6 +74,9 @@ class PlayedRun:
         if event.kind != Kind.ROLE:
             return event.order
         return next((span.order for span in self._trace.roles if span.lane == event.host and span.start >= event.at), 0)
+
+    def title(self, host: str) -> str:
+        return host_title(host)
 
     def are_separated(self, one: str, other: str, event: StoryEvent) -> bool:
         """Whether a partition separates two hosts just after `event`."""

@@ -4,7 +4,7 @@ from drawing import Drawing, Kind
 
 __all__ = ["draw"]
 
-_TERMS = {5: 2, 6: 2, 7: 3, 8: 3, 9: 3, 10: 5, 11: 5}
+_TERMS = {5: 2, 6: 2, 7: 3, 8: 3, 9: 5, 10: 5, 11: 5}
 _LEFT, _CELL = 104, 40
 
 

@@ -12,6 +12,7 @@ from itertools import pairwise
 from typing import NamedTuple, TypeVar
 
 from drawing import WIDEST, Drawing, text_width, wrapped
+from journal_run import JournalRun
 from played_run import PlayedRun
 
 from tester.report.story.events import Kind, Shape, StoryEvent
@@ -42,18 +43,20 @@ class _Stroke(NamedTuple):
 
 _STROKES = {
     Shape.PLAIN: _Stroke("plain-edge", 1),
+    Shape.PAUSED: _Stroke("plain-edge", 1, dashed=True),
     Shape.CANDIDATE: _Stroke("world-edge", 3, dashed=True),
     Shape.LEADER: _Stroke("code-edge", 4),
 }
 """A host that is down has no lane."""
 
-_LANES = (91, 224, 357)
+_CENTRES = {3: (91, 224, 357), 4: (72, 171, 270, 369)}
+"""Where the lanes are, by their number."""
 _TIMES_END = 38
 """The column of times ends here."""
 _MARGIN = 8
 _HEAD, _LINE = 38, 13
 """The heights of the lanes' titles and of a line of text."""
-_BOX_WIDTH = 114
+_BETWEEN_BOXES = 19
 _BESIDE_A_LANE = 5
 _MOST_SHIFT = 25
 
@@ -73,11 +76,13 @@ class _Moment(NamedTuple):
     walls: Sequence[bool]
 
 
-def draw_story(run: PlayedRun, hosts: Sequence[str], rows: Sequence[AnyRow], title: str, footnote: str = "") -> Drawing:
+def draw_story(
+    run: PlayedRun | JournalRun, hosts: Sequence[str], rows: Sequence[AnyRow], title: str, footnote: str = ""
+) -> Drawing:
     """Draws `rows`, which are the events that were picked from `run`, with remarks and holdings between them.
 
     Args:
-        hosts: the three hosts that get a lane.
+        hosts: the three or four hosts that get a lane, from left to right.
         title: describes the figure to readers who cannot see it.
         footnote: follows the legend.
     """
@@ -94,16 +99,18 @@ def draw_story(run: PlayedRun, hosts: Sequence[str], rows: Sequence[AnyRow], tit
 class _Diagram:
     """A diagram that grows downwards, row by row."""
 
-    def __init__(self, run: PlayedRun, hosts: Sequence[str], title: str) -> None:
+    def __init__(self, run: PlayedRun | JournalRun, hosts: Sequence[str], title: str) -> None:
         self._run, self._story = run, run.story(hosts)
-        self._layout = Layout(self._story, len(_LANES))
+        self._hosts = hosts
+        self._centres = _CENTRES[len(hosts)]
+        self._layout = Layout(self._story, len(hosts))
         self._drawing = Drawing(WIDEST, 0, title)
         self._bottom: float = _HEAD
-        columns = self._layout.columns
-        self._moments = [_Moment(_HEAD, [column.shape for column in columns], [False] * (len(columns) - 1))]
-        for lane, column in zip(_LANES, columns, strict=True):
-            self._drawing.text(lane, 18, column.title, "b", anchor="middle")
-            self._drawing.text(lane, 32, column.subtitle, "l", anchor="middle", colour=_role_colour(column.shape))
+        lanes = self._story.lanes
+        self._moments = [_Moment(_HEAD, [lane.shape for lane in lanes], [False] * (len(lanes) - 1))]
+        for centre, lane in zip(self._centres, lanes, strict=True):
+            self._drawing.text(centre, 18, run.title(lane.host), "b", anchor="middle")
+            self._drawing.text(centre, 32, lane.standing, "l", anchor="middle", colour=_role_colour(lane.shape))
 
     def add_lanes(self, rows: Sequence[AnyRow]) -> None:
         """Draws `rows`, and then the lanes and the partitions behind them."""
@@ -133,7 +140,7 @@ class _Diagram:
         return self._drawing
 
     def _lane_of(self, host: str) -> int:
-        return _LANES[self._layout.places([host])[0]]
+        return self._centres[self._hosts.index(host)]
 
     # -------------------------------------------------------------- events
 
@@ -144,17 +151,18 @@ class _Diagram:
             middle = self._note(row)
         else:
             middle = self._banner(row)
-        self._drawing.text(_TIMES_END, middle + 4, row.time, "s", anchor="end", dim=True)
-        hosts = (column.hosts[0] for column in self._layout.columns)
-        walls = [self._run.are_separated(left, right, row.event) for left, right in pairwise(hosts)]
-        self._moments.append(_Moment(middle, self._layout.shapes(row), walls))
+        time_end = max(_TIMES_END, round(text_width(row.time, "s")) + 5)  # from 10 s on, a time needs more room
+        self._drawing.text(time_end, middle + 4, row.time, "s", anchor="end", dim=True)
+        walls = [self._run.are_separated(left, right, row.event) for left, right in pairwise(self._hosts)]
+        shapes = [row.event.shapes.get(host, Shape.PLAIN) for host in self._hosts]
+        self._moments.append(_Moment(middle, shapes, walls))
 
     def _arrow(self, row: Row) -> float:
         """Draws a message with its label above it, and returns the height of its shaft."""
         source, target = self._lane_of(row.event.host), self._lane_of(row.event.target)
         direction = 1 if target > source else -1
         # The label stays between the sender and the next lane, so that it covers no lane that the arrow crosses.
-        step = _LANES[1] - _LANES[0]
+        step = self._centres[1] - self._centres[0]
         lines = wrapped(self._layout.label(row), step - _BESIDE_A_LANE, "l")
         for line in lines:
             self._bottom += _LINE
@@ -175,8 +183,8 @@ class _Diagram:
     def _note(self, row: Row) -> float:
         """Draws what one host does on its lane, and returns the height of the first line."""
         lane = self._lane_of(row.event.host)
-        left = max((other for other in _LANES if other < lane), default=_TIMES_END) + _BESIDE_A_LANE
-        right = min((other for other in _LANES if other > lane), default=WIDEST) - _BESIDE_A_LANE
+        left = max((other for other in self._centres if other < lane), default=_TIMES_END) + _BESIDE_A_LANE
+        right = min((other for other in self._centres if other > lane), default=WIDEST) - _BESIDE_A_LANE
         # A text that is centred on its lane is easiest to assign, so an outer lane's text wraps before it shifts far.
         room = min(right - left, 2 * min(lane - left, right - lane) + _MOST_SHIFT * 2)
         self._bottom += 3
@@ -194,9 +202,11 @@ class _Diagram:
         """Draws an event of the whole cluster across the lanes, and returns its height."""
         label, middle = self._layout.label(row), self._bottom + 11
         width = text_width(label, "m") + 8  # in a proportional font, the sides "0 | 1 2" would look like "0 | 12"
-        self._drawing.line((_LANES[0], middle), (_LANES[-1], middle), kind="data-edge", dashed=True, width=0.8)
-        self._drawing.cover(_LANES[1] - width / 2, middle - 7, width, 15)
-        self._drawing.text(_LANES[1], middle + 4, label, "m", anchor="middle", colour=_colour_of(row.event))
+        self._drawing.line(
+            (self._centres[0], middle), (self._centres[-1], middle), kind="data-edge", dashed=True, width=0.8
+        )
+        self._drawing.cover(self._centres[1] - width / 2, middle - 7, width, 15)
+        self._drawing.text(self._centres[1], middle + 4, label, "m", anchor="middle", colour=_colour_of(row.event))
         self._bottom += 19
         return middle
 
@@ -213,20 +223,21 @@ class _Diagram:
     def _holdings(self, holdings: Holdings) -> None:
         top = self._bottom + 5
         height = 15 * max(map(len, holdings.boxes.values())) + 3
+        width = self._centres[1] - self._centres[0] - _BETWEEN_BOXES
         for host, lines in holdings.boxes.items():
-            left = self._lane_of(host) - _BOX_WIDTH / 2
-            self._drawing.box(left, top, _BOX_WIDTH, height, *lines, first="l", rest="l")
+            left = self._lane_of(host) - width / 2
+            self._drawing.box(left, top, width, height, *lines, first="l", rest="l")
         self._bottom = top + height
 
     # -------------------------------------------------------------- lanes
 
     def _lanes(self) -> None:
-        for place, lane in enumerate(_LANES):
+        for place, lane in enumerate(self._centres):
             for top, bottom, shape in self._stretches([moment.shapes[place] for moment in self._moments]):
                 self._stroke((lane, top), (lane, bottom), shape)
 
     def _walls(self) -> None:
-        for place, (left, right) in enumerate(pairwise(_LANES)):
+        for place, (left, right) in enumerate(pairwise(self._centres)):
             for top, bottom, is_wall in self._stretches([moment.walls[place] for moment in self._moments]):
                 if is_wall:
                     self._wall((left + right) / 2, top, bottom)
@@ -252,7 +263,7 @@ class _Diagram:
         drawing, events = self._drawing, self._story.events
         shapes = {shape for moment in self._moments for shape in moment.shapes}
         x = self._key(_MARGIN, y, "time in seconds")
-        for shape in (Shape.LEADER, Shape.CANDIDATE):
+        for shape in (Shape.LEADER, Shape.CANDIDATE, Shape.PAUSED):
             if shape in shapes:
                 self._stroke((x, y - 9), (x, y + 2), shape)
                 x = self._key(x + 6, y, shape.value)

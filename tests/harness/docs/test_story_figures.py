@@ -7,6 +7,7 @@ from types import ModuleType
 
 import pytest
 
+from tester.clusters.shard_cluster import ShardCluster
 from tester.tools.play.story import Story
 from tests.harness.docs.test_site import FIGURES, script
 
@@ -34,6 +35,17 @@ def test_a_figure_cannot_mark_an_event_that_the_judge_accepts(played_run):
     assert played_run.play(elect_server_0, mutant="vote-not-saved").violation("1 → 0", "yes, term 1").is_failure
     with pytest.raises(ValueError, match="no verdict blames"):
         played_run.play(elect_server_0).violation("1 → 0", "yes, term 1")
+
+
+def test_a_figure_with_its_own_labels_needs_matching_messages_in_their_order(monkeypatch):
+    journal_run = script(FIGURES, "journal_run", monkeypatch)
+    run = journal_run.play_on(ShardCluster, lambda cluster: cluster.clerk().get("k"))
+    run.request("c0 → 1", "KV.get", "read k", key="k")
+    with pytest.raises(ValueError, match="no event"):
+        run.reply("1 → c0", "found", err="OK")
+    run.reply("1 → c0", "missing", err="NO_KEY")
+    with pytest.raises(ValueError, match="no event"):
+        run.request("c0 → 1", "KV.get", "read k", key="k")
 
 
 def test_a_step_that_is_left_out_is_an_error(played_run):
