@@ -26,15 +26,12 @@ from pygments.util import ClassNotFound
 from tester.course.update.handout_headers import HANDOUTS, handout_of, title_of
 from tester.instructor.release.page_links import WEB_ADDRESS, target_of
 
-__all__ = ["ATTACHMENTS", "END", "GENERATOR", "Pages", "light", "name_of", "place_on_site"]
+__all__ = ["ATTACHMENTS", "GENERATOR", "Pages", "light", "name_of", "place_on_site"]
 
 ATTACHMENTS = "files"
 
 GENERATOR = '<meta name="generator" content="tester handouts">'
 """Marks the pages that this module has made, so that a later command may replace them."""
-
-END = "end-of-the-text"
-"""The id of an empty element after a printed handout, which shows how full the last page is."""
 
 _MOST_COLUMNS = 90
 """A block of code with longer lines, such as a report, extends into the margins of the paper."""
@@ -92,7 +89,7 @@ class Pages:
     def on_paper(self, file: str, line_height: float) -> str:
         """Returns one page that is handed out alone. It names the other pages by their paths, without a link."""
         body = _with_anchors(self._body(file, _Links(file, {}, is_on_paper=True)))
-        article = f'<article style="line-height: {line_height}">{body}<div id="{END}"></div></article>'
+        article = f'<article style="line-height: {line_height}">{body}</article>'
         return self._document(self._title(file), article)
 
     def booklet(self, line_heights: Mapping[str, float]) -> str:

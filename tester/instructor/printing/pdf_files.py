@@ -1,19 +1,23 @@
-"""Converts the handouts to PDF files, and spaces each handout's lines so that its last page is not almost empty."""
+"""Converts the handouts to PDF files, and spaces each handout's lines so that none of its pages is half empty."""
 
 from __future__ import annotations
 
+import itertools
+import re
 from collections.abc import Callable, Sequence
 from typing import NamedTuple
 
 from labrpc.errors import UsageError
-from tester.instructor.printing.pages import END, Pages, name_of
+from tester.instructor.printing.pages import Pages, name_of
 
 __all__ = ["Printer", "Printout", "pdf_files", "weasy_printer"]
 
-_LINE_HEIGHTS = (1.4, 1.34, 1.28, 1.48)
-"""The line heights that are tried, in this order. The tighter ones save the last page, and the wider one fills it."""
+_LINE_HEIGHTS = (1.4, 1.34, 1.28, 1.48, 1.22, 1.56)
+"""The line heights that are tried, in this order. The tighter ones save a page, and the wider ones fill it."""
 
-_FULL_ENOUGH = 0.3
+_FULL_ENOUGH = 0.6
+
+_BLOCK = re.compile(r'<(?:p|li|tr|pre|pre class="wide")(?=>)')
 
 
 class Printout(NamedTuple):
@@ -21,7 +25,8 @@ class Printout(NamedTuple):
 
     Attributes:
         pdf: returns the PDF file. That takes time, which a rejected layout does not need.
-        end: where the text ends, as a share of the last page's height.
+        end: where the text ends on the emptiest page, as a share of its height. That is often not the last page,
+            because a report that does not fit moves to the next page as a whole.
     """
 
     pdf: Callable[[], bytes]
@@ -43,7 +48,7 @@ def pdf_files(pages: Pages, files: Sequence[str], printer: Printer) -> dict[str,
 
 
 def _fitted(pages: Pages, file: str, printer: Printer) -> tuple[float, bytes]:
-    """Returns the first line height that fills enough of the last page, or else the best one, and its PDF file."""
+    """Returns the first line height that fills enough of every page, or else the best one, and its PDF file."""
     tried: dict[float, Printout] = {}
     for line_height in _LINE_HEIGHTS:
         tried[line_height] = printer(pages.on_paper(file, line_height))
@@ -69,10 +74,17 @@ def weasy_printer() -> Printer:
         ) from None
 
     def printer(html: str) -> Printout:
-        document = HTML(string=html).render()
-        last = document.pages[-1]
-        # A course's own HTML may hide the mark, for example with a tag that it does not close.
-        end = last.anchors[END][1] / last.height if END in last.anchors else 1.0
-        return Printout(document.write_pdf, end)
+        document = HTML(string=_with_block_ids(html)).render()
+        # An anchor's last coordinate is its lower edge. A page of a course's own HTML may have no anchors.
+        ends = [
+            max(edges[-1] for edges in page.anchors.values()) / page.height for page in document.pages if page.anchors
+        ]
+        return Printout(document.write_pdf, min(ends, default=1.0))
 
     return printer
+
+
+def _with_block_ids(html: str) -> str:
+    """Gives each block of text an id, because WeasyPrint tells the position only of elements that have one."""
+    numbers = itertools.count()
+    return _BLOCK.sub(lambda tag: f'{tag[0]} id="block.{next(numbers)}"', html)

@@ -106,7 +106,7 @@ def with_page(pages: Pages, text: str) -> Pages:
 
 @pytest.mark.parametrize("tag", ['<img width="9" src="{}">', "<IMG alt='a > b'\nSRC='{}'/>", "<img src={} width=9>"])
 def test_a_picture_in_html_is_embedded(pages, tag):
-    page = with_page(pages, tag.format("../figures/one_rpc.svg")).on_paper(OWN_PAGE, 1.4)
+    page = with_page(pages, tag.format("../figures/preemption.svg")).on_paper(OWN_PAGE, 1.4)
     assert [target.partition(",")[0] for target in Links(page).targets] == ["data:image/svg+xml;base64"]
 
 
@@ -167,13 +167,13 @@ def test_a_command_stays_in_one_line_if_it_fits(pages):
 @pytest.mark.parametrize(
     ("ends", "chosen"),
     [
-        ({"1.4": 0.5}, "1.4"),
-        ({"1.4": 0.1, "1.34": 0.9}, "1.34"),
-        ({"1.4": 0.2, "1.34": 0.15, "1.28": 0.1, "1.48": 0.25}, "1.48"),
+        ({"1.4": 0.7}, "1.4"),
+        ({"1.4": 0.5, "1.34": 0.9}, "1.34"),
+        ({"1.4": 0.2, "1.34": 0.15, "1.28": 0.1, "1.48": 0.25, "1.22": 0.1, "1.56": 0.2}, "1.48"),
     ],
     ids=["full enough", "a page is saved", "nothing is enough"],
 )
-def test_the_lines_are_spaced_so_that_the_last_page_is_not_almost_empty(pages, ends, chosen):
+def test_the_lines_are_spaced_so_that_no_page_is_half_empty(pages, ends, chosen):
     def printer(html: str) -> Printout:
         [line_height] = re.findall(r'style="line-height: ([\d.]+)"', html)
         return Printout(line_height.encode, ends[line_height])
@@ -206,6 +206,14 @@ def test_the_printer_measures_where_the_text_ends(pages, weasyprint):
     short, long = (with_page(pages, "A line.\n\n" * count).on_paper(OWN_PAGE, 1.4) for count in (2, 25))
     printer = weasy_printer()
     assert printer(short).end < 0.3 < printer(long).end < 1
+
+
+@pytest.mark.exhaustive
+def test_the_printer_notices_the_gap_before_a_report_that_moves_to_the_next_page(pages, weasyprint):
+    report = "```text\n" + "a row\n" * 55 + "```\n"
+    alone, moved = (with_page(pages, "A line.\n\n" * count + report).on_paper(OWN_PAGE, 1.4) for count in (0, 12))
+    printer = weasy_printer()
+    assert printer(moved).end < 0.5 < printer(alone).end
 
 
 @pytest.mark.exhaustive
