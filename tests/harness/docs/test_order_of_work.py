@@ -27,6 +27,13 @@ STEPS = [
 ]
 
 
+@pytest.mark.parametrize("part", [part.name for part in LAB_PARTS])
+def test_a_handout_begins_with_a_picture_and_has_an_order_of_work(part):
+    text = (DOCS / "handouts" / f"{part.lower()}.md").read_text(encoding="utf-8")
+    assert "](../figures/" in text.partition("\n## ")[0]
+    assert len(steps_of(part)) >= 2
+
+
 @pytest.mark.parametrize(("part", "step"), STEPS)
 def test_a_step_ends_with_tests_of_its_part(part, step, run_pytest):
     *_, arguments = re.findall(r"`pytest ([^`]+)`", step)
