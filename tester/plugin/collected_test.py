@@ -101,6 +101,13 @@ class PytestTest:
             raise self.error
         return self.error
 
+    def end_wider_fixtures(self, following: pytest.Item | None) -> pytest.CallInfo[None]:
+        """Tears down the fixtures of wider scopes, except for those that the test `following` needs."""
+        item = self.item
+        capture: Any = item.config.pluginmanager.getplugin("capturemanager")
+        with capture.item_capture("teardown", item) if capture else contextlib.nullcontext():
+            return pytest.CallInfo.from_call(lambda: tear_down(item, following), "teardown", reraise=KeyboardInterrupt)
+
     def spec(self, run: Run, shrunk: Path | None, *, by_name: bool = False) -> RunSpec:
         """Returns the `RunSpec` that repeats `run`. `by_name` omits the test's file if `tester replay` can find it."""
         is_found = by_name and self.item.path in files_of_tests()

@@ -3,6 +3,7 @@
     ===== start here: test_rejoin, seed 1 =====
     the box with the verdict and its best clue
     the sequence diagram, or as much of its end as fits
+    the line that raised an exception, or else the marked statement if it fits or replaces the diagram
     the replay command
 
 Everything before that may have scrolled away by the time the student looks.
@@ -10,54 +11,119 @@ Everything before that may have scrolled away by the time the student looks.
 
 from __future__ import annotations
 
+import math
 import re
 import shutil
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
+from dataclasses import replace
 from typing import NamedTuple
 
+import msgspec
 import pytest
+from rich.text import Text
 
+from labrpc.virtual.untrusted_child import harmless
 from tester.base.shell_words import folded
-from tester.base.text import clauses, wrapped_lines
-from tester.report.failures.failure_kinds import FailedRun
+from tester.base.text import clauses, shortened, wrapped_lines
+from tester.report.causes.chain import ChainLine
+from tester.report.failures.code_section import code_lines
 from tester.report.failures.log_lines import ESCAPES
+from tester.report.failures.report import Report
+from tester.report.failures.report_sections import Sections, title_line
+from tester.report.failures.short_report import verdict_box
 
-__all__ = ["LastScreen", "Opening"]
-
-_OF_PYTEST = 4
-"""pytest ends with its totals and up to two lines about stopping early, and then the shell prints its prompt."""
+__all__ = ["LastScreen", "Opening", "replay_line"]
 
 _TIME = re.compile(r" {0,6}[\d…↻]")
 """Matches the first line of an event in a sequence diagram. Headings have nothing in the column of times."""
 _FEWEST_ROWS = 4
+_LONGEST_TEXT = 200
+"""The most characters of a statement, of its values, and of the verdict in the smallest box."""
 
 
 class Opening(NamedTuple):
-    """The beginning of a report as it is printed, which the last screen repeats."""
+    """The parts of a report that the last screen repeats, as they are printed.
 
-    box: str = ""
+    Attributes:
+        boxes: the box with the verdict and its best clue, with less and less of the evidence.
+        raised: the line that raised the verdict's exception, with its values.
+        statement: the marked statement of the report's first call, if no line has raised.
+    """
+
+    boxes: Sequence[str] = ()
     story: str = ""
+    raised: str = ""
+    statement: str = ""
+
+    @classmethod
+    def of(cls, report: Report, failing_line: ChainLine | None, *, colour: bool, columns: int) -> Opening:
+        parts = Sections(report, colour=colour, columns=columns)
+        versions = (Sections(version, colour=colour, columns=columns) for version in _with_less_evidence(report))
+        boxes = [parts.rendered(verdict_box(version)) for version in versions]
+        story = parts.rendered(parts.story())
+        if failing_line is not None:
+            return cls(boxes, story, raised=parts.rendered(_raised_lines(failing_line)))
+        calls = [call._replace(lines=call.lines[-1:]) for call in report.causes.brief_chain[:1]]
+        return cls(boxes, story, statement=parts.rendered(code_lines(calls, parts.width, colour=colour)))
+
+
+def _with_less_evidence(report: Report) -> Iterator[Report]:
+    assert report.verdict is not None
+    yield report
+    yield replace(report, more=())
+    main_fact = shortened(clauses(report.verdict.text, 0)[0], _LONGEST_TEXT)
+    yield replace(report, more=(), verdict=msgspec.structs.replace(report.verdict, text=main_fact))
+
+
+def _raised_lines(line: ChainLine) -> Iterator[Text]:
+    yield title_line("Where it happened", harmless(line.site, _LONGEST_TEXT))
+    yield Text(f"  {harmless(line.text.strip(), _LONGEST_TEXT)}")
+    if line.outcome:
+        yield Text(f"  └ {harmless(line.outcome, _LONGEST_TEXT)}", "dim")
+
+
+def replay_line(command: str, columns: int | None) -> str:
+    return f"replay   {folded(command, columns, indent=9) if columns else command}"
 
 
 class LastScreen:
-    """The block about `run`, above the lines `after`."""
+    """The block about the run called `name`, in a terminal that is `columns` wide."""
 
-    def __init__(self, run: FailedRun, after: Sequence[str], columns: int) -> None:
-        opening = Opening(*getattr(run.source, "raftlab_opening", ()))
-        self._title = f"start here: {run.test.rpartition('::')[2]}, seed {run.seed}"
+    def __init__(self, name: str, verdict: str, replay: str, opening: Opening, columns: int) -> None:
+        self._title = f"start here: {name}"
         # A report that was interrupted has no box.
-        verdict = [line for clause in clauses(run.verdict.text) for line in wrapped_lines(clause, columns)]
-        self._box = opening.box.splitlines() or verdict
-        self._replay = f"replay   {folded(run.replay, columns, indent=9)}".splitlines()
-        used = 1 + len(self._box) + len(self._replay) + sum(len(wrapped_lines(line, columns)) for line in after)
-        self._story = _fitted(
-            opening.story.strip("\n").splitlines(), shutil.get_terminal_size().lines - used - _OF_PYTEST
-        )
+        bare_verdict = [line for clause in clauses(verdict) for line in wrapped_lines(clause, columns)]
+        self._boxes = [_lines(box) for box in opening.boxes] or [bare_verdict]
+        self._opening = opening
+        self._replay = _lines(replay_line(replay, columns))
+        # A word of the command cannot be folded, so the terminal may have to wrap it.
+        self._replay_rows = sum(math.ceil(len(line) / columns) for line in self._replay)
 
-    def write(self, reporter: pytest.TerminalReporter) -> None:
+    def write(self, reporter: pytest.TerminalReporter, rows_below: int) -> None:
+        """Writes as much as will still be on the screen when `rows_below` more rows have followed."""
+        room = shutil.get_terminal_size().lines - 1 - self._replay_rows - rows_below
         reporter.write_sep("=", self._title, bold=True)
-        for line in (*self._box, *self._story, *self._replay):
+        for line in (*self._body(room), *self._replay):
             reporter.write_line(line)
+
+    def _body(self, room: int) -> list[str]:
+        """Returns the largest box that leaves room for an explanation, and that explanation."""
+        for box in self._boxes:
+            if explanation := self._explanation(room - len(box)):
+                return [*box, *explanation]
+        return next((box for box in self._boxes if len(box) <= room), self._boxes[-1])
+
+    def _explanation(self, room: int) -> list[str]:
+        story = _lines(self._opening.story)
+        if raised := _lines(self._opening.raised):  # the diagram says little about an exception
+            return [*_fitted(story, room - len(raised)), *raised] if len(raised) <= room else []
+        diagram = _fitted(story, room)
+        statement = _lines(self._opening.statement)
+        return [*diagram, *statement] if len(diagram) + len(statement) <= room else diagram
+
+
+def _lines(text: str) -> list[str]:
+    return text.strip("\n").splitlines()
 
 
 def _fitted(story: list[str], room: int) -> list[str]:

@@ -28,10 +28,11 @@ class Crash(NamedTuple):
 
 
 class Longrepr:
-    """A report's text. Only the terminal gets its colours."""
+    """A report's text. Only the terminal gets its colours, and the terminal may get a shorter text instead."""
 
     def __init__(self, text: str, crash: Crash) -> None:
         self._text = text
+        self.in_terminal = text
         self.reprcrash = crash
 
     def put_into(self, report: pytest.TestReport) -> None:
@@ -39,7 +40,7 @@ class Longrepr:
         vars(report).update(raftlab_longrepr=[self._text, *self.reprcrash])
 
     def toterminal(self, terminal: Any) -> None:
-        terminal.write(self._text)
+        terminal.write(self.in_terminal)
 
     def __str__(self) -> str:
         return ESCAPES.sub("", self._text)

@@ -1,26 +1,34 @@
-"""Decides which failures pytest prints in full, and sums up the others and the points."""
+"""Decides which failure pytest prints in full, and sums up the others and the points."""
 
 from __future__ import annotations
 
 import os
+import re
+import shutil
 from collections import Counter
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 
 import pytest
 
 from tester.base.course_parts import course_races, course_risk_cost
-from tester.base.text import listed, wrapped_lines
+from tester.base.text import listed, some, wrapped_lines
 from tester.engine.risks import cost_sentence, is_only_risk
 from tester.judge.data_races import NO_RACE
 from tester.plugin import next_steps, points, unproven_passes
-from tester.plugin.last_screen import LastScreen
+from tester.plugin.last_screen import LastScreen, Opening
+from tester.plugin.longrepr import Longrepr
 from tester.plugin.options import SETTINGS
 from tester.plugin.pytest_internals import mark_as_shown
-from tester.plugin.report import terminal_columns
+from tester.plugin.report import prints_reports, terminal_columns
 from tester.report.failures import failure_kinds
 from tester.report.failures.failure_kinds import FailedRun, FailureKind
 
 __all__ = ["Summary"]
+
+_OF_PYTEST = 4
+"""pytest ends with its totals and up to two lines about stopping early, and then the shell prints its prompt."""
+
+_RUN_NUMBER = re.compile(r"\[run\d+\]|(?<=\[)run\d+-|-run\d+\b")
 
 
 class Summary:
@@ -30,7 +38,7 @@ class Summary:
         config = reporter.config
         self._reporter = reporter
         self._columns = terminal_columns(config)
-        has_reports = config.option.tbstyle not in ("no", "line")
+        has_reports = prints_reports(config)
         failed = reporter.stats.get("failed", ())
         runs = failure_kinds.reported(failed)
 
@@ -39,28 +47,31 @@ class Summary:
         self._others = _runs_outside(self._unwritten, runs)
         self._kinds = failure_kinds.group_by_kind(self._others) if config.stash[SETTINGS].runs > 1 else {}
         """For each test, the ways in which its runs have failed. It is empty if each test has only one run."""
-        bugs = failure_kinds.same_bug([kind.runs[0] for kind in self._all_kinds()] or self._others)
-        self._bugs = bugs if has_reports and config.get_verbosity() < 1 else []
-        """The groups of runs that share one report. With -v, every report is printed."""
-        self._hide_repeated_reports()
+        self._has_one_report = has_reports and config.get_verbosity() < 1
+        shown_runs = self._show_one_report(runs) if self._has_one_report else self._show_each_tests_reports()
 
         self._points = _points_lines(reporter, runs)
         self._last_screen = None
         if runs and has_reports and self._columns is not None:
-            first = bugs[0][0] if bugs else self._unwritten[0].runs[0]
-            self._last_screen = LastScreen(first, self._points, self._columns)
+            self._last_screen = _last_screen_of(failure_kinds.easiest_first(shown_runs)[0].runs[0], self._columns)
         if self._replaces_list_of_failures(len(failed), len(runs)):
             reporter.reportchars = reporter.reportchars.replace("f", "")
 
-    def _all_kinds(self) -> list[FailureKind]:
-        return [kind for of_test in self._kinds.values() for kind in of_test]
+    def _show_one_report(self, runs: Sequence[FailedRun]) -> list[FailedRun]:
+        """Lets pytest print the easiest failure in full, after the box of each other kind. Returns those runs."""
+        shown_runs = _hide_repetitions(failure_kinds.easiest_first(runs))
+        for run in shown_runs[1:]:
+            report = run.source
+            if report.raftlab_brief and isinstance(report.longrepr, Longrepr):  # another plugin may have replaced it
+                report.longrepr.in_terminal = report.raftlab_brief
+        if shown_runs:
+            self._reporter.stats["failed"].sort(key=lambda report: report is shown_runs[0].source)
+        return shown_runs
 
-    def _hide_repeated_reports(self) -> None:
-        """Lets pytest print only the first report of each group of runs that fail alike."""
-        groups = [kind.runs for kind in (*self._unwritten, *self._all_kinds())]
-        for group in (*groups, *self._bugs):
-            for run in group[1:]:
-                mark_as_shown(run.source)
+    def _show_each_tests_reports(self) -> list[FailedRun]:
+        """Lets pytest print a report for each way in which each test has failed. Returns the runs that it prints."""
+        kinds = [kind for of_test in self._kinds.values() for kind in of_test]
+        return [*_hide_repetitions(self._unwritten), *(_hide_repetitions(kinds) or self._others)]
 
     def _replaces_list_of_failures(self, failures: int, failed_runs: int) -> bool:
         """Whether this summary makes pytest's own list of failed tests unnecessary.
@@ -84,13 +95,22 @@ class Summary:
         properties = (pair for report in reporter.stats.get("passed", ()) for pair in report.user_properties)
         for line in unproven_passes.warning(properties, self._columns):
             reporter.write_line(line, yellow=True)
-        if self._last_screen is not None:
-            self._last_screen.write(reporter)
-        self._write(iter(self._points))
+        self._write_ending()
         if not any(map(reporter.stats.get, ("failed", "error"))):
             passed = (failure_kinds.test_of(report) for report in reporter.stats.get("passed", ()))
             for line in next_steps.advice(reporter.config, passed, self._columns):
                 reporter.write_line(line)
+
+    def _write_ending(self) -> None:
+        rows_of_points = sum(len(wrapped_lines(line, self._columns)) for line in self._points)
+        if self._last_screen is None:
+            self._write(self._points)
+        elif rows_of_points > shutil.get_terminal_size().lines // 5:  # they would leave no room for the failure
+            self._write(self._points)
+            self._last_screen.write(self._reporter, _OF_PYTEST)
+        else:
+            self._last_screen.write(self._reporter, rows_of_points + _OF_PYTEST)
+            self._write(self._points)
 
     def _failures(self) -> Iterator[str]:
         ended = (report for outcome in ("passed", "failed") for report in self._reporter.stats.get(outcome, ()))
@@ -99,15 +119,31 @@ class Summary:
             yield from failure_kinds.summary(self._kinds, runs)
         for kind in self._unwritten:
             yield f"{len({run.test for run in kind.runs})} tests fail in the same way: {kind.runs[0].verdict.text}"
-        for group in self._bugs:
-            if len(group) > 1:
-                yield from _shared_report_lines(group)
-        yield from failure_kinds.rule_summary(self._others, self._columns)
+        if not self._has_one_report:
+            yield from failure_kinds.rule_summary(self._others, self._columns)
+            return
+        for kind in failure_kinds.easiest_first(self._others):
+            yield from _shared_report_lines(kind.runs)
+        if len({run.test for run in self._others}) > 1:
+            yield "For the whole report of another failure, run its replay command or add -v."
 
-    def _write(self, lines: Iterator[str]) -> None:
+    def _write(self, lines: Iterable[str]) -> None:
         for line in lines:
             for part in wrapped_lines(line, self._columns):
                 self._reporter.write_line(part)
+
+
+def _hide_repetitions(kinds: Sequence[FailureKind]) -> list[FailedRun]:
+    """Lets pytest print only the first run of each kind, and returns those runs."""
+    for kind in kinds:
+        for run in kind.runs[1:]:
+            mark_as_shown(run.source)
+    return [kind.runs[0] for kind in kinds]
+
+
+def _last_screen_of(run: FailedRun, columns: int) -> LastScreen:
+    name = f"{run.test.rpartition('::')[2]}, seed {run.seed}"
+    return LastScreen(name, run.verdict.text, run.replay, Opening(*run.source.raftlab_opening), columns)
 
 
 def _runs_outside(kinds: Sequence[FailureKind], runs: Sequence[FailedRun]) -> list[FailedRun]:
@@ -126,15 +162,21 @@ def _points_lines(reporter: pytest.TerminalReporter, failed: Sequence[FailedRun]
 
 
 def _shared_report_lines(group: Sequence[FailedRun]) -> Iterator[str]:
-    """Says that the report of the first run in `group` stands for the other runs too."""
-    shown, *others = (run.source.head_line for run in group)
-    yield (
-        f"The report of {shown} also applies to {listed(others)} (same rule and lines of code; -v prints every report)."
-    )
-    # The report that is shown gives the cost of a harmful run if there is one, so the others need their own.
+    """Names the other tests that have failed like the first run in `group`, which is the one that pytest shows."""
+    shown_test, *other_tests = _test_names(group)
+    if not other_tests:
+        return
+    yield f"The failure of {shown_test} (rule {group[0].verdict.rule}) also occurs in {listed(other_tests)}."
+    # The same violation may cost all points in one test, and only some in another.
     harmless = [run for run in group if is_only_risk(run.verdict)]
     if 0 < len(harmless) < len(group) and (cost := cost_sentence(harmless[0].verdict, course_risk_cost())):
-        yield f"In {listed([run.source.head_line for run in harmless])}, {cost}."
+        yield f"In {some([run.source.head_line for run in harmless])}, {cost}."
+
+
+def _test_names(runs: Iterable[FailedRun]) -> list[str]:
+    """Returns the name of each test once, with its parameters but without the number that --runs adds."""
+    names = (_RUN_NUMBER.sub("", run.source.head_line) for run in runs)
+    return list(dict.fromkeys(names))
 
 
 def _asks_for_a_list(config: pytest.Config) -> bool:

@@ -26,9 +26,10 @@ from tester.plugin import next_steps
 from tester.plugin.collected_test import PytestTest, is_lab_test
 from tester.plugin.conclusion import conclude
 from tester.plugin.fixtures import new_run
+from tester.plugin.last_screen import LastScreen
 from tester.plugin.likeliest_first import seed_of, test_of
 from tester.plugin.options import SETTINGS
-from tester.plugin.report import terminal_columns
+from tester.plugin.report import PrintedReport, terminal_columns
 
 __all__ = ["WAITING", "Watch"]
 
@@ -86,7 +87,7 @@ class Watch:
                     )
                 if failure := conclude(test, made):
                     self._failed = item, seed
-                    self._say(f"{failure}\n{WAITING}")
+                    self._report(f"{test_of(item.nodeid)}, seed {seed}", failure)
                     return
             if self._failed is not None:
                 self._failed = None
@@ -96,6 +97,14 @@ class Watch:
                 self._say(f"all {len(items)} tests pass with {rounds} {seeds}", green=True)
             if item is items[-1] and rounds == 1:
                 self._advise(items)
+
+    def _report(self, name: str, failure: PrintedReport) -> None:
+        self._say(failure.text)
+        columns = terminal_columns(self._config)
+        if columns is not None:
+            last_screen = LastScreen(name, failure.verdict.text, failure.replay, failure.opening, columns)
+            last_screen.write(self._reporter, rows_below=2)  # for `WAITING` and the cursor
+        self._say(WAITING)
 
     def _advise(self, passed: Sequence[pytest.Item]) -> None:
         tests = (test_of(item.nodeid) for item in passed)

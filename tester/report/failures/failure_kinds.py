@@ -1,7 +1,7 @@
 """Groups failures by kind, and counts them.
 
 Two failures are of one kind if their verdicts have the same `Verdict.kind`: one rule broken at one place.
-If many runs of a test fail, the first of each kind is reported in full, and the rest are only counted.
+One run of each kind is shown, and the rest are only counted.
 
 One mistake can fail many tests. So failures are also grouped by rule, across tests, and the shortest run of each group
 is named. That they break the same rule does not prove that they have the same cause.
@@ -12,12 +12,12 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
-from typing import Any, TypeVar
+from typing import Any, NamedTuple, TypeVar
 
 import msgspec
 
-from labrpc.base.code_rules import IS_IMPLEMENTED, NO_MISUSE, STARTS
-from labrpc.base.verdict import ASSERTION, ERROR, Verdict
+from labrpc.base.code_rules import IS_IMPLEMENTED, NO_DEADLOCK, NO_MISUSE, STARTS, THREADS_SURVIVE
+from labrpc.base.verdict import ASSERTION, ERROR, RULES, Verdict
 from tester.base.shell_words import folded
 from tester.base.terminal_excerpt import clipped
 from tester.base.text import some
@@ -26,9 +26,11 @@ from tester.engine.risks import is_only_risk
 from tester.judge.old_verdicts import OLD
 
 __all__ = [
+    "Difficulty",
     "FailedRun",
     "FailureKind",
     "alike",
+    "easiest_first",
     "group_by_kind",
     "group_by_rule",
     "kinds_text",
@@ -37,7 +39,6 @@ __all__ = [
     "reported",
     "rule_summary",
     "rule_title",
-    "same_bug",
     "summary",
     "test_of",
 ]
@@ -183,16 +184,37 @@ def group_by_rule(runs: Iterable[FailedRun]) -> dict[str, list[FailedRun]]:
     return dict(sorted(groups.items(), key=lambda group: -len({run.test for run in group[1]})))
 
 
-def same_bug(runs: Iterable[FailedRun]) -> list[list[FailedRun]]:
-    """Groups the runs whose reports have the same rule and cite the same lines, the largest group first.
+class Difficulty(NamedTuple):
+    """Orders failures by how hard they are to understand. The seed and the replay command only break ties.
 
-    In each group, the shortest harmful run is first. A report that cites no line is in a group of its own.
+    Attributes:
+        distance: how far this kind of verdict usually is from the mistake.
     """
-    groups: dict[object, list[FailedRun]] = {}
-    for run in sorted(runs, key=lambda run: (is_only_risk(run.verdict), run.events, _name(run))):
-        cited = getattr(run.source, "raftlab_cited", "") or run.verdict.place
-        groups.setdefault((rule_title(run.verdict), cited or id(run)), []).append(run)
-    return sorted(groups.values(), key=len, reverse=True)
+
+    distance: int
+    events: int
+    seed: int
+    replay: str
+
+    @classmethod
+    def of(cls, verdict: Verdict, run: Run, replay: str) -> Difficulty:
+        if verdict.breaks(THREADS_SURVIVE, NO_DEADLOCK, NO_MISUSE, STARTS):  # it names a line of the code under test
+            distance = 0
+        elif verdict.rule in RULES and RULES[verdict.rule].kind == "safety":  # it names an event that was wrong
+            distance = 1
+        elif run.clusters and not verdict.breaks(IS_IMPLEMENTED, ERROR):  # it says only what did not happen
+            distance = 2
+        else:  # no mistake in the code under test can be shown
+            distance = 3
+        return cls(distance, length_of(run), run.seed, replay)
+
+
+def easiest_first(runs: Iterable[FailedRun]) -> list[FailureKind]:
+    """Groups runs from `reported` by kind, across tests. Both the kinds and their runs are sorted by `Difficulty`."""
+    runs_by_kind: dict[tuple[str, str], list[FailedRun]] = {}
+    for run in sorted(runs, key=lambda run: run.source.raftlab_difficulty):
+        runs_by_kind.setdefault(run.verdict.kind, []).append(run)
+    return [FailureKind(same) for same in runs_by_kind.values()]
 
 
 def rule_summary(runs: Iterable[FailedRun], columns: int | None = None) -> Iterator[str]:

@@ -6,7 +6,7 @@
         report.txt        what pytest -v prints, as plain text
         timeline.html     the run as a page
         run.journal       its events, for `labrpc.wire.journal.Journal.read`
-        run.recording     the fields of the code under test and the lines behind the events
+        run.recording     the fields of the code under test and the lines behind the events; see late_recording.py
         cause.json        the chain, findings, data races and clues, for pages that are made later
         files/            files that hosts wrote: server-0/2-debug.log is from server 0's second start
         disk/             on the real clock, if a disk lost what it had reported durable: its files

@@ -22,6 +22,7 @@ from tester.judge.trace.raft_exchanges import term_of
 from tester.judge.trace.run_elements import RunTrace
 from tester.report.failures.commands import End, KeptSeed, Root, RunName, Start, open_run
 from tester.report.failures.find_run import KeptRun, hosts_named, load, period_ns
+from tester.report.failures.late_recording import record_if_missing
 from tester.report.failures.report_sections import story_lines, title_line
 from tester.report.omissions import STORY, Omissions
 from tester.report.state.server_states import add_recording
@@ -72,6 +73,8 @@ def show_timeline(
     since, until = period_ns(start, end)
     if watched:
         _refuse_html_with_watch(html)
+    record_if_missing(found, err)
+    if watched:
         _watch(out, err, found, watched, servers, since or 0, until)
         return
     is_whole_run = not full and start is None and end is None
@@ -198,7 +201,7 @@ def _watch(
     if recording is None:
         raise UsageError(
             f"{found.title} has no recorded attributes for --watch to show; run the failing test again under pytest, "
-            "on the virtual clock and with --servers threads"
+            "with -v, on the virtual clock and with --servers threads"
         )
     hosts = hosts_named(servers, sorted({change.origin.host for change in recording.changes}))
     if start < recording.begin:

@@ -1,0 +1,13 @@
+"""The pytest plugin with which `tester.report.failures.late_recording` repeats a saved run without overwriting it."""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+import pytest
+
+__all__: list[str] = []
+
+
+def pytest_addoption(parser: pytest.Parser) -> None:
+    parser.addoption("--failures-root", type=Path, help="Save failing runs below this folder.")
