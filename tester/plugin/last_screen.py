@@ -62,7 +62,7 @@ class Opening(NamedTuple):
         boxes = [parts.rendered(verdict_box(version)) for version in versions]
         story = parts.rendered(parts.story())
         if failing_line is not None:
-            return cls(boxes, story, raised=parts.rendered(_raised_lines(failing_line)))
+            return cls(boxes, story, raised=parts.rendered(_raised_lines(failing_line, parts.width)))
         calls = [call._replace(lines=call.lines[-1:]) for call in report.causes.brief_chain[:1]]
         return cls(boxes, story, statement=parts.rendered(code_lines(calls, parts.width, colour=colour)))
 
@@ -75,11 +75,13 @@ def _with_less_evidence(report: Report) -> Iterator[Report]:
     yield replace(report, more=(), verdict=msgspec.structs.replace(report.verdict, text=main_fact))
 
 
-def _raised_lines(line: ChainLine) -> Iterator[Text]:
+def _raised_lines(line: ChainLine, width: int) -> Iterator[Text]:
     yield title_line("Where it happened", harmless(line.site, _LONGEST_TEXT))
-    yield Text(f"  {harmless(line.text.strip(), _LONGEST_TEXT)}")
+    for part in wrapped_lines(f"  {harmless(line.text.strip(), _LONGEST_TEXT)}", width):
+        yield Text(part)
     if line.outcome:
-        yield Text(f"  └ {harmless(line.outcome, _LONGEST_TEXT)}", "dim")
+        for part in wrapped_lines(f"    └ {harmless(line.outcome, _LONGEST_TEXT)}", width):
+            yield Text(part, "dim")
 
 
 def replay_line(command: str, columns: int | None) -> str:

@@ -13,8 +13,9 @@ from xml.etree import ElementTree
 
 import pytest
 
-from labrpc.base.verdict import ASSERTION
-from tester.plugin.last_screen import LastScreen
+from tester.parts import PARTS
+from tester.plugin.last_screen import LastScreen, Opening
+from tester.plugin.watch import WAITING
 from tests.harness.conftest import ROOT
 from tests.harness.own_pytest import run_in_process
 from tests.harness.report_reading import code_section, flattened
@@ -48,15 +49,17 @@ def _lab(pytester):
 
 
 def last_screen(columns, rows, *options):
-    """Returns the rows above the shell's next prompt."""
+    """Returns the rows above the shell's next prompt, or above the cursor while --watch waits."""
     ours, theirs = pty.openpty()
     command, shown = [sys.executable, "-m", "pytest", *ARGUMENTS, "--color=yes", *options], b""
     env = os.environ | {"COLUMNS": str(columns), "LINES": str(rows), "PYTHONPATH": str(ROOT)}
-    with subprocess.Popen(command, env=env, stdin=theirs, stdout=theirs, stderr=theirs):
+    with subprocess.Popen(command, env=env, stdin=theirs, stdout=theirs, stderr=theirs) as process:
         os.close(theirs)
         with contextlib.suppress(OSError):  # Linux: the other end is closed
             while data := os.read(ours, 1 << 16):
                 shown += data
+                if WAITING.encode() in shown:
+                    process.kill()
         os.close(ours)
     return re.sub(r"\x1b\[[0-9;?]*[A-Za-z]", "", shown.decode()).splitlines()[1 - rows :]
 
@@ -75,21 +78,49 @@ def test_the_last_screen_has_the_verdict_its_best_clue_the_diagram_and_the_point
     assert ["\x1b" in text for text in saved] == [False, False]
 
 
+@pytest.mark.slow
+def test_watch_waits_below_the_last_screen():
+    *rows, last_row = last_screen(80, 24, "--watch")
+    screen = "\n".join(rows)
+    assert re.search(r"start here: .*applied index 1.* (clue|found|warning): .*✗ applies 1.*replay ", screen, re.S), (
+        screen
+    )
+    assert last_row == WAITING
+
+
+@pytest.mark.slow
+@pytest.mark.exhaustive(but=["-n0"])
+@pytest.mark.parametrize("option", ["-n0", "--watch", "--no-recording"])
+def test_the_last_screen_has_the_line_that_raised_and_its_recorded_values(pytester, option):
+    changed_reference(pytester.path / "raises", "committed_index(self.match_index)", "self.match_index[self.me + 9]")
+
+    block = "\n".join(last_screen(80, 24, "--solution=raises", option)).partition("start here: ")[2]
+
+    assert re.search(r"IndexError.*Where it happened.*self\.match_index\[self\.me \+ 9\]", block, re.S), block
+    assert bool(re.search(r"└ .*me=\d", block)) == (option != "--no-recording"), block
+
+
+@pytest.mark.slow
+def test_the_points_of_many_parts_do_not_push_the_failure_off_the_screen(pytester):
+    passing = (f'@part("{name}", points=1)\ndef test_{name}(lab_run): pass\n' for name in PARTS)
+    pytester.makepyfile(test_mine=TESTS + "".join(passing))
+    assert re.search(r"start here: .*✗ applies 1", flattened("\n".join(last_screen(80, 24, "-n0"))))
+
+
 @pytest.mark.parametrize(("options", "reports"), [([], 1), (["-v"], 2)])
 def test_one_bug_prints_one_report_but_junit_has_all(pytester, options, reports):
     text = run_in_process(pytester, *ARGUMENTS, "-n0", "--junitxml=all.xml", *options).stdout.str()
     assert len(re.findall(r"(?m)^_+ test_\w+ _+$", text)) == reports
-    assert ("also applies to test_" in text) == (reports == 1)
+    assert ("also occurs in test_" in text) == (reports == 1)
     assert [bool(code_section(each.text)) for each in ElementTree.parse("all.xml").iter("failure")] == [True, True]
 
 
-def block_of(story, rows, monkeypatch):
+def block_of(story, rows, monkeypatch, boxes=("the box",), **parts):
     """Returns the lines of the block about a failure with this diagram, in a terminal of that height."""
     monkeypatch.setenv("LINES", str(rows))
-    source = SimpleNamespace(raftlab_opening=["the box", "\n".join(story)])
-    run = SimpleNamespace(test="test_x", seed=1, verdict=ASSERTION.broken("wrong"), replay="pytest", source=source)
     lines = []
-    LastScreen(run, [], 80).write(SimpleNamespace(write_line=lines.append, write_sep=lambda *args, **looks: None))
+    reporter = SimpleNamespace(write_line=lines.append, write_sep=lambda *args, **looks: None)
+    LastScreen("test_x", "wrong", "pytest", Opening(boxes, "\n".join(story), **parts), 80).write(reporter, 4)
     return lines
 
 
@@ -110,3 +141,9 @@ def test_a_low_terminal_keeps_the_headings_and_the_last_whole_events(monkeypatch
 def test_a_diagram_is_whole_if_it_fits_and_is_left_out_if_hardly_any_of_it_does(monkeypatch, rows, is_shown):
     story = ["What happened", *EVENTS]
     assert block_of(story, rows, monkeypatch)[1:-1] == (story if is_shown else [])
+
+
+@pytest.mark.parametrize("part", ["raised", "statement"])
+def test_the_evidence_and_the_diagram_give_way_to_a_line_of_code(monkeypatch, part):
+    boxes = ["verdict\nevidence\nclue", "verdict\nclue"]
+    assert block_of(EVENTS, 9, monkeypatch, boxes, **{part: "code"})[:-1] == ["verdict", "clue", "code"]

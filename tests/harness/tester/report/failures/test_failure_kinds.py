@@ -42,7 +42,8 @@ def test_pytest_names_the_shortest_run_of_a_rule(run_pytest, tmp_path, workers):
     solution = plant_mutant("append-not-saved", tmp_path)
     tests = "test_persist_basic or test_persist_partitioned_leader"
     file = str(ROOT / "tests" / "labs" / "test_2c_persistence.py")
-    result = run_pytest("-k", tests, "--seed", "1", "--runs", "2", "--solution", str(solution), *workers, tests=file)
+    options = "--seed", "1", "--runs", "2", "--solution", str(solution), "--tb=no"
+    result = run_pytest("-k", tests, *options, *workers, tests=file)
     result.stdout.fnmatch_lines(
         ["failures grouped by rule; *", "  same-command (2 tests, 4 runs; * events): pytest *--seed *"],
         consecutive=True,
