@@ -22,10 +22,11 @@ from tester.judge.applied_commands import AppliedLogs
 from tester.judge.clerk_rules import CERTAIN_NO_KEY, JUSTIFIED_MAYBE, ClerkRules
 from tester.judge.control_results import RESULT_TYPES, checked
 from tester.judge.history_clock import HistoryClock, host_of
-from tester.judge.linearizability import NotLinearizable, Refutation, events_of, refutation_of
+from tester.judge.linearizability import Blame, NotLinearizable, Refutation, events_of, refutation_of
 from tester.judge.log_place import effect_time, log_index, log_place
 from tester.judge.operation_story import Answerer, OperationStory
 from tester.judge.trace.journal_reader import read
+from tester.judge.wrong_results import blame_wrong_results
 from tester.porcupine import (
     KvInput,
     KvOutput,
@@ -329,17 +330,17 @@ class Clerks:
         """
         return with_late_puts(self.history, (put for put, _ in self._retried))
 
-    def _refutation(self, model: Model) -> Refutation | None:
+    def _refutation(self, model: Model, blame: Blame | None = None) -> Refutation | None:
         """Returns the reason why `checked_history` does not fit `model`, or None if it fits.
 
         The history may fit only if a put took effect after it had returned NO_KEY. In that case this method returns
         None, and reports that `CERTAIN_NO_KEY` is broken.
         """
         promised = with_late_puts(self.history, (put for put, err in self._retried if err == "MAYBE"))
-        broken = refutation_of(model, promised)
+        broken = refutation_of(model, promised, blame=blame)
         if broken is None or len(checked := self.checked_history) == len(promised):
             return broken
-        found = refutation_of(model, checked)
+        found = refutation_of(model, checked, blame=blame)
         if found is None:
             self.coordinator.rule_broken(self._hasty_no_key(broken))
         return found
@@ -450,36 +451,17 @@ class Clerks:
         Raises:
             NotLinearizable: it is not. The message names an operation that fits into no order, and explains why.
         """
-        found = self._refutation(kv_model())
+        found = self._refutation(kv_model(), blame_wrong_results)
         if found is None:
             return
         story = self.story()
         more, servers, index = self._describe_effects(found.named, story)
-        if (put := self._refused_writer(found.culprit)) is not None:
-            more += f"; {host_title(host_of(put))}'s {_describe_result(put)}, though the get returned its value"
-            if put not in found.named:
-                found = found._replace(named=[*found.named, put])
-            found = found._replace(culprit=put)  # the get has only shown that the put's result was wrong
         is_refused = any(_ended_in(operation, "VERSION") for operation in found.named)
         call = key = None
         if found.culprit is not None:
             call, key = found.culprit.input.op, found.culprit.input.key
         verdict = found.verdict(story.trace, more, *servers, index=index, call=call, key=key, is_refused=is_refused)
         raise verdict.error(NotLinearizable)
-
-    def _refused_writer(self, get: Operation | None) -> Operation | None:
-        """Returns a refused put that must have written the value that `get` read, or None.
-
-        That is the first put of this value, provided that all puts of this value ended in VERSION or NO_KEY, and that
-        it was called before the get returned.
-        """
-        if get is None or get.return_time is None or get.input.op != "get" or not _ended_in(get, "OK"):
-            return None
-        value = get.input.key, get.output.value
-        puts = [op for op in self.history if op.input.op == "put" and (op.input.key, op.input.value) == value]
-        if not puts or not all(_ended_in(put, "VERSION") or _ended_in(put, "NO_KEY") for put in puts):
-            return None
-        return puts[0] if puts[0].call_time <= get.return_time else None
 
     def _describe_effects(self, named: list[Operation], story: OperationStory) -> tuple[str, list[str], int | None]:
         """Describes where in the log each of the `named` operations took effect, and who answered it.

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from dataclasses import replace
 from typing import Any, NamedTuple
 
@@ -14,17 +14,19 @@ from tester.judge.trace.run_elements import Call, RunTrace
 from tester.porcupine import CheckResult, Model, Operation
 from tester.porcupine.checker import HistoryCheck
 from tester.porcupine.errors import ModelError
-from tester.porcupine.explain import named_in, retold
+from tester.porcupine.explain import named_in, retold, suspects_in
 
 __all__ = [
     "JUSTIFIED_CONFLICT",
     "LINEARIZABLE",
     "SERIALIZABLE",
+    "Blame",
     "NotLinearizable",
     "Refutation",
     "Undecided",
     "events_of",
     "refutation_of",
+    "rival_events",
     "time_of_failure",
 ]
 
@@ -39,7 +41,8 @@ LINEARIZABLE = Rule(
 """A verdict's hosts and events are those of the operations that the checker names.
 
 The first of these operations is the culprit, which fits into no sequential order. The facts `called_ns` and
-`returned_ns` are the culprit's times, and `event` is its return. A key/value store adds the facts of
+`returned_ns` are the culprit's times, and `event` is its return. If other results may be the wrong ones instead,
+`rivals` has their events; see `rival_events`. A key/value store adds the facts of
 `tester.clusters.clerks.RIGHT_RESULT`.
 """
 
@@ -76,6 +79,10 @@ class Undecided(UsageError):
     """How the test could make it easier."""
 
 
+Blame = Callable[[Sequence[Operation], str], str]
+"""Takes a history and the checker's explanation, and improves the latter with what it knows about the model."""
+
+
 class Refutation(NamedTuple):
     """Why a history is not linearizable.
 
@@ -84,12 +91,14 @@ class Refutation(NamedTuple):
         named: the operations that `why` mentions, in the order of the history and with times in ns.
         culprit: the operation to blame. By default it is the first that `why` mentions, which fits into no order.
         property: see `Model.property`.
+        rivals: the other operations whose results may be the wrong ones.
     """
 
     why: str
     named: list[Operation]
     culprit: Operation | None
     property: str = "linearizable"
+    rivals: Sequence[Operation] = ()
 
     def verdict(
         self, trace: RunTrace, more: str = "", *servers: str, rule: Rule = LINEARIZABLE, **facts: Any
@@ -102,12 +111,16 @@ class Refutation(NamedTuple):
                 returned = next((call.end for call in _calls_of([self.culprit], trace)), returned)
             facts.update(called_ns=int(self.culprit.call_time), returned_ns=returned)
             facts.update(("event", event) for event in events_of([self.culprit], trace)[-1:])
+        if self.rivals:
+            facts["rivals"] = " ".join(str(call.end_order) for call in _calls_of(self.rivals, trace))
         text = f"the history is not {self.property}: {self.why}{more}"
         hosts = dict.fromkeys((*map(host_of, named), *servers))
         return rule.broken(text, *hosts, events=events_of(named, trace), **facts)
 
 
-def refutation_of(model: Model, history: Sequence[Operation], *, timeout: float | None = None) -> Refutation | None:
+def refutation_of(
+    model: Model, history: Sequence[Operation], *, timeout: float | None = None, blame: Blame | None = None
+) -> Refutation | None:
     """Returns why `history`, whose times are in ns, is not linearizable. Returns None if it is linearizable.
 
     Raises:
@@ -127,11 +140,19 @@ def refutation_of(model: Model, history: Sequence[Operation], *, timeout: float 
         return None
     if result is CheckResult.UNKNOWN:
         raise _undecided(history, f"its limit of {timeout:g} s", "timeout=")
+    if blame is not None:
+        why = blame(shown, why)
     originals = dict(zip(map(id, shown), history, strict=True))
     named = [originals[key] for key in dict.fromkeys(map(id, named_in(why)))]
+    suspects = [originals[id(operation)] for operation in suspects_in(why)]
     in_order = [operation for operation in history if any(operation is other for other in named)]
     why = retold(why, shown, float, lambda operation: host_title(host_of(operation)))
-    return Refutation(why, in_order, named[0] if named else None, model.property)
+    return Refutation(why, in_order, suspects[0] if suspects else None, model.property, suspects[1:])
+
+
+def rival_events(verdict: Verdict) -> list[int]:
+    """Returns the events of the results that may be wrong instead of the blamed one."""
+    return [int(number) for number in str(verdict.facts.get("rivals", "")).split()]
 
 
 def time_of_failure(verdict: Verdict) -> int | None:

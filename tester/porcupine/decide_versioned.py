@@ -31,7 +31,7 @@ from tester.porcupine.explain import where
 from tester.porcupine.model import Decision, Finding, Operation
 from tester.porcupine.operation_timeline import end_of
 
-__all__ = ["decide_versioned"]
+__all__ = ["decide_versioned", "is_legal_before"]
 
 _Describe: TypeAlias = Callable[[Any, Any], str]
 _Interval: TypeAlias = "tuple[float, float, int]"
@@ -334,6 +334,11 @@ def decide_versioned(operations: Sequence[Operation], describe: _Describe) -> De
         return Decision(True, lambda: Finding(key.order()))
     first = key.conflict
     return Decision(False, lambda: _refutation(operations, first, describe))
+
+
+def is_legal_before(operations: Sequence[Operation], time: float) -> bool:
+    """Whether one key's operations are linearizable, if the results from `time` on are not known yet."""
+    return _Key(operations, time).conflict is None
 
 
 _CUTS = 4

@@ -8,9 +8,21 @@ from typing import Any
 
 from tester.porcupine.linearization_info import LinearizationInfo
 from tester.porcupine.model import Decision, Finding, Operation, Time
-from tester.porcupine.model_steps import IMPOSSIBLE, Stepper
+from tester.porcupine.model_steps import Stepper
+from tester.porcupine.stuck_order import StuckOrder
 
-__all__ = ["explain_stuck", "explanation_in_seconds", "moment", "named_in", "refutation", "retold", "where"]
+__all__ = [
+    "explain_stuck",
+    "explanation_in_seconds",
+    "moment",
+    "named_in",
+    "one_of",
+    "refutation",
+    "retold",
+    "suspecting",
+    "suspects_in",
+    "where",
+]
 
 
 def moment(time: Time) -> str:
@@ -25,6 +37,7 @@ class _Sentence(str):
     """A string that remembers which operations it mentions. The result of `+` remembers those of both sides."""
 
     named: tuple[Operation, ...] = ()
+    suspects: tuple[Operation, ...] = ()
 
     def __add__(self, other: str) -> str:
         return _naming(f"{self}{other}", *self.named, *named_in(other))
@@ -44,10 +57,30 @@ def named_in(explanation: str) -> tuple[Operation, ...]:
     return explanation.named if isinstance(explanation, _Sentence) else ()
 
 
+def suspecting(explanation: str, suspects: Sequence[Operation]) -> str:
+    """Returns the finished `explanation`, for which `suspects_in` will return `suspects`."""
+    sentence = _Sentence(explanation)
+    sentence.named = named_in(explanation)
+    sentence.suspects = tuple(suspects)
+    return sentence
+
+
+def suspects_in(explanation: str) -> tuple[Operation, ...]:
+    """Returns the operations whose results may be the wrong ones. By default, that is the first one mentioned."""
+    if isinstance(explanation, _Sentence):
+        return explanation.suspects or explanation.named[:1]
+    return ()
+
+
 def where(operation: Operation, describe: Callable[[Any, Any], str]) -> str:
     """Describes an operation with its client and times. Concatenate the result with `+`, so that `named_in` works."""
     text = f"{_client(operation)}'s {describe(operation.input, operation.output)} {_times(operation, moment)}"
     return _naming(text, operation)
+
+
+def one_of(operations: Sequence[Operation], describe: Callable[[Any, Any], str]) -> str:
+    """Is like `where`, for one or more alternatives."""
+    return _naming(" or ".join(where(operation, describe) for operation in operations), *operations)
 
 
 def _client(operation: Operation) -> str:
@@ -70,27 +103,20 @@ def refutation(
 def explain_stuck(stepper: Stepper, culprit: int, order: Sequence[int]) -> str:
     """Explains why `culprit` cannot be placed. `order` is the longest linearization found before its return."""
     operations, model = stepper.operations, stepper.model
-    stuck = operations[culprit]
-    state = stepper.unboxed(stepper.initial)
-    last: int | None = None
-    for index in order:
-        after = stepper.step(state, index)
-        if after is IMPOSSIBLE:
-            break
-        if not stepper.same(after, state):
-            last = index
-        state = after
-    text = where(stuck, model.describe_operation) + " has an impossible result"
-    if last is None:
-        text += f"; no operation before its return changes the initial state, {model.describe_state(state)}"
-    else:
-        text += "; at best it comes after " + where(operations[last], model.describe_operation)
-        text += f", which leaves {model.describe_state(state)}"
-    assert stuck.return_time is not None
-    later = [operation for operation in operations if operation.call_time > stuck.return_time]
-    if later:
-        text += ", and before " + where(min(later, key=lambda operation: operation.call_time), model.describe_operation)
-    return text
+    describe = model.describe_operation
+    stuck = StuckOrder(stepper, culprit, order)
+    text = where(operations[culprit], describe)
+    if rivals := [operations[index] for index in stuck.rivals()]:
+        text += " contradicts " + one_of(rivals, describe)
+        text += f"; {'either result' if len(rivals) == 1 else 'any of these results'} may be the wrong one"
+        return suspecting(text, named_in(text))
+    text += " has an impossible result"
+    place = stuck.obstacle()
+    if place is None:
+        initial_state = model.describe_state(stuck.states[0])
+        return text + f"; no operation before its return changes the initial state, {initial_state}"
+    text += "; at best it comes after " + where(operations[stuck.order[place]], describe)
+    return text + f", which leaves {model.describe_state(stuck.states[place + 1])}"
 
 
 def explanation_in_seconds(info: LinearizationInfo, origin: Time = 0) -> str:
