@@ -10,6 +10,7 @@ from __future__ import annotations
 import contextlib
 import functools
 import itertools
+import os
 import posixpath
 import textwrap
 import traceback
@@ -247,6 +248,17 @@ class HostBase:
     @functools.cached_property
     def _source_folders(self) -> set[str]:
         return {posixpath.dirname(path) for path in self._files}
+
+    def is_in_project(self, path: str) -> bool:
+        """Whether the host's absolute `path` names a real file or folder of the user's project.
+
+        The host's `/` is its working directory, so it stands for the project's root or for a script's folder.
+        """
+        for folder in self.bundle.project.folders if self.bundle.project else ():
+            real_path = path if path.startswith(f"{folder}/") else folder + path
+            if os.path.exists(real_path):
+                return True
+        return False
 
     def may_read(self, name: str) -> bool:
         """Whether the host may read the real file `name`. Only projects may, and only code and package data."""

@@ -353,10 +353,27 @@ class Folder(OpenFiles):
         return inode
 
     def _missing(self, path: Any) -> OSError:
-        hint = "" if self.survives else "a server has only the files that it has written since its start"
-        if self.survives and self.host.has_source_in(posixpath.dirname(os.fsdecode(path))):
-            hint = "a server sees only code and the data of packages; pass other files with files="
-        return failure(errno.ENOENT, path, hint)
+        return failure(errno.ENOENT, path, self.hint_for(os.fsdecode(path)))
+
+    def hint_for(self, path: str) -> str:
+        """Says why `path` is missing, if the user may expect it to exist. Otherwise returns ""."""
+        if not self.survives:
+            return "a server has only the files that it has written since its start"
+        if self.host.has_source_in(posixpath.dirname(path)) or self._is_only_in_project(path):
+            return "a server sees only code and the data of packages; pass other files with files="
+        return ""
+
+    def _is_only_in_project(self, path: str) -> bool:
+        """Whether the user's project has `path`, or a folder above it, whereas the host does not."""
+        absolute_path = posixpath.normpath(posixpath.join(self._cwd.path, path.replace(os.sep, "/")))
+        inode: Inode | None = self.tree.root
+        prefix = ""
+        for name in filter(None, absolute_path.split("/")):
+            prefix += f"/{name}"
+            inode = inode and inode.entries.get(name)
+            if inode is None and self.host.is_in_project(prefix) and not self._installed(prefix):
+                return True
+        return False
 
 
 @contextlib.contextmanager

@@ -16,7 +16,7 @@ from collections.abc import Callable
 from contextlib import suppress
 from types import SimpleNamespace
 from typing import Any, NoReturn
-from urllib.parse import quote
+from urllib.parse import quote, unquote, urlsplit
 
 from labrpc.base.context import HostEnded
 from labrpc.errors import UsageError
@@ -177,6 +177,15 @@ def _uri(host: Any, database: Any, is_uri: bool) -> str:
     return uri + ("&" if "?" in uri else "?")
 
 
+def _why_missing(folder: Any, uri: str) -> str:
+    """Returns a hint for SQLite's error "unable to open database file", which names no file. It may be ""."""
+    path = unquote(urlsplit(uri).path)
+    directory = os.path.dirname(path)
+    if directory and not folder.access(directory, os.F_OK):
+        return f"the server has no folder {directory!r}; create it, or pass a file in it with files="
+    return str(folder.hint_for(path))
+
+
 def _on_disk(host: Any, native: Any, vfs: Any) -> list[type]:
     real, new_lock = native.Connection, host.loader.import_module("threading").RLock
     close_cursor, close_blob = native.Cursor.close, native.Blob.close
@@ -223,7 +232,12 @@ def _on_disk(host: Any, native: Any, vfs: Any) -> list[type]:
             else:
                 lock = lock_of_shared_caches() if "cache=shared" in uri else new_lock()
             self._lab_guard = _Guard(vfs, native, lock, checks_thread=options.pop("check_same_thread", True))
-            self._lab_guard.call(super().__init__, uri, uri=True, check_same_thread=False, **options)
+            try:
+                self._lab_guard.call(super().__init__, uri, uri=True, check_same_thread=False, **options)
+            except native.OperationalError as error:
+                if error.sqlite_errorcode == native.SQLITE_CANTOPEN and (hint := _why_missing(host.folder, uri)):
+                    error.args = (f"{error} ({hint})",)
+                raise
             real.set_progress_handler(self, lambda: 0, _POLL_INSTRUCTIONS)
 
         def cursor(self, factory: Any = Cursor) -> Any:
