@@ -12,7 +12,10 @@ from collections.abc import Callable, Hashable, Sequence
 from labrpc.base.thread_names import CALL
 from labrpc.virtual.green_thread import STALLED, GreenThread
 
-__all__ = ["HeldThreads"]
+__all__ = ["STALL_TAG", "HeldThreads"]
+
+STALL_TAG = "stall"
+"""The tag of the annotations on stalled threads. That of a held thread lasts until the thread continues."""
 
 _TOGETHER_NS = 5_000_000
 """Threads that reach the place this soon after the first are held too, such as those that send to the other peers."""
@@ -28,6 +31,7 @@ class HeldThreads:
         self._place: Hashable = None
         self._since = 0
         self._held: list[GreenThread] = []
+        self.annotation_by_thread: dict[GreenThread, int] = {}
 
     def set(self, longest_ns: int, package: str, wake: Callable[[GreenThread], None]) -> None:
         """Releases the held threads. Unless `longest_ns` is 0, the threads at the next new place will be held.

@@ -15,7 +15,19 @@ from typing import NamedTuple
 
 from labrpc.base.host_names import host_title
 
-__all__ = ["FAULTS", "NOT_DRAWN", "OF_CLOCKS", "PAUSE", "UNRELIABLE", "Blocks", "Detail", "Fault", "fault_of"]
+__all__ = [
+    "FAULTS",
+    "HOLD",
+    "NOT_DRAWN",
+    "OF_CLOCKS",
+    "PAUSE",
+    "POWER_LOSS",
+    "UNRELIABLE",
+    "Blocks",
+    "Detail",
+    "Fault",
+    "fault_of",
+]
 
 
 class Blocks(StrEnum):
@@ -140,6 +152,26 @@ UNRELIABLE = Fault(
     ended_by=("reliable",),
     shown="the network is unreliable: it loses and delays messages",
 )
+HOLD = Fault(
+    "hold",
+    "the test holds a thread of {0} just before or after a critical section",
+    blocks=Blocks.NOTHING,
+    has_hosts=True,
+    ended_by=("end of hold",),
+    band="thread held",
+    note="a thread may be held",  # the event marks when the test begins to wait for one, not when it catches it
+    end="no thread is held any more",
+    shown="the test holds a thread of {0} just before or after a critical section",
+)
+POWER_LOSS = Fault(
+    "power loss",
+    "{0} loses power, and {rest}",
+    blocks=Blocks.NOTHING,
+    has_hosts=True,
+    shown="{0} loses power, and {rest}",
+    is_always_told=True,
+)
+"""One power failure has an event of this kind for each thing that it destroys."""
 
 FAULTS = (
     Fault(
@@ -251,26 +283,8 @@ FAULTS = (
         has_hosts=True,
         shown="the test delivers an old {rest} from {link}",
     ),
-    Fault(
-        "hold",
-        "the test holds a thread of {0} just before or after a critical section",
-        blocks=Blocks.NOTHING,
-        has_hosts=True,
-        ended_by=("end of hold",),
-        band="thread held",
-        note="a thread may be held",  # the event marks when the test begins to wait for one, not when it catches it
-        end="thread released",
-        is_always_told=True,
-        shown="the test holds a thread of {0} just before or after a critical section",
-    ),
-    Fault(
-        "power loss",
-        "{0} loses power, and {rest}",
-        blocks=Blocks.NOTHING,
-        has_hosts=True,
-        shown="{0} loses power, and {rest}",
-        is_always_told=True,
-    ),
+    HOLD,
+    POWER_LOSS,
     Fault(
         "slow disk",
         "the test starts to delay each save of {0} by {rest}",

@@ -12,7 +12,7 @@ from labrpc.wire.frames import GRPC_SEGMENT
 from labrpc.wire.grpc_frames import Frame, frame_in
 from tester.base.text import shortened
 
-__all__ = ["SOCKET", "grpc_frame_of", "packet_of", "packet_sentence", "packet_text"]
+__all__ = ["SOCKET", "grpc_frame_of", "is_control_packet", "packet_of", "packet_sentence", "packet_text"]
 
 SOCKET = "Socket"
 
@@ -37,6 +37,12 @@ def packet_of(method: str, body: Any) -> tuple[str, int, int, bytes] | None:
         case (int(number), int(port), bytes(data)) if service == SOCKET and kind in _SENTENCES:
             return kind, number, port, data
     return None
+
+
+def is_control_packet(method: str, body: Any) -> bool:
+    """Whether a message is a socket's packet without data, such as one that opens a connection."""
+    packet = packet_of(method, body)
+    return packet is not None and packet[0] not in ("data", "datagram")
 
 
 def grpc_frame_of(kind: str, port: int, data: bytes) -> Frame | None:

@@ -122,8 +122,10 @@ class Dependencies:
 
     def _of_variables(self, step: Step, uses: Uses, field: str, explained: set[str]) -> Edges:
         """Traces the variables that `step` uses, except for those that `_of_accesses` has `explained`."""
+        # In `term == self.term`, the writer of the attribute does not explain the variable of the same name.
+        explained_variables = explained - {node.attr for node in step.code.nodes if isinstance(node, ast.Attribute)}
         for variable, attribute in uses.variables:
-            if attribute in explained or variable in explained:
+            if attribute in explained or variable in explained_variables:
                 continue
             is_field = bool(attribute) and attribute not in step.code.calls  # `reply.term`, but not `reply.copy()`
             yield from self._of_variable(step, variable, attribute if is_field else field)

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from labrpc.base.host_names import is_clerk
-from labrpc.base.verdict import RULES, Verdict
+from labrpc.base.verdict import ASSERTION, RULES, Verdict
 from tester.clusters.clerks import RIGHT_RESULT
 from tester.judge.clerk_rules import JUSTIFIED_MAYBE
 from tester.judge.linearizability import LINEARIZABLE
@@ -15,9 +15,11 @@ from tester.judge.trace.faults import PAUSE
 from tester.judge.trace.packet_text import packet_of
 from tester.judge.trace.payload_decoding import err_of
 from tester.judge.trace.run_elements import RAFT, Call, Message, RoleSpan, RunTrace
+from tester.judge.trace.socket_exchanges import is_a_session
 
 __all__ = [
     "answerers",
+    "blames_a_session",
     "changes_of_leader",
     "deciding_reply",
     "is_above_raft",
@@ -56,6 +58,15 @@ def answerers(trace: RunTrace, verdict: Verdict) -> set[str]:
     culprits = (call for call in trace.calls if call.end_order == verdict.blamed_event and is_clerk(call.host))
     answers = {event for call in culprits for event in _last_answer(trace, call)}
     return {message.source for message in trace.messages.values() if message.order in answers}
+
+
+def blames_a_session(trace: RunTrace, verdict: Verdict) -> bool:
+    """Whether the verdict is about the result of an operation whose deciding exchange is unknown."""
+    if not verdict.breaks(LINEARIZABLE, ASSERTION):
+        return False
+    # A plain `assert` names no event, and the search for code would begin at the last result.
+    result = verdict.blamed_event or max((call.end_order for call in trace.calls), default=0)
+    return any(call.end_order == result and is_clerk(call.host) and is_a_session(trace, call) for call in trace.calls)
 
 
 def span_of(trace: RunTrace, verdict: Verdict) -> range:

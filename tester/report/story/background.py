@@ -7,16 +7,20 @@ from collections.abc import Collection, Iterator, Sequence
 from itertools import pairwise
 
 from labrpc.base.host_names import group_of
+from labrpc.virtual.held_threads import STALL_TAG
 from tester.base.text import listed
+from tester.judge.trace.faults import HOLD, POWER_LOSS
 from tester.judge.trace.message_text import kind_of
-from tester.judge.trace.run_elements import Band, Message, Note, RunTrace
+from tester.judge.trace.packet_text import is_control_packet
+from tester.judge.trace.run_elements import Band, Interval, Message, Note, RunTrace
+from tester.report.causes.chain import Link
 from tester.report.causes.named_events import is_above_raft, last_interruption
 from tester.report.story import wording
 from tester.report.story.draft import Draft
 from tester.report.story.events import ARROWS, Kind, StoryEvent, in_order
 from tester.report.story.roles import RoleChange
 
-__all__ = ["add_faults", "add_roles", "folds", "move_overtaken_arrows"]
+__all__ = ["add_faults", "add_held_threads", "add_roles", "folds", "move_overtaken_arrows"]
 
 _FOLDED_NS = 250_000_000
 """A longer time between two events gets a row of its own."""
@@ -41,6 +45,7 @@ def add_faults(draft: Draft, suspects: Collection[str]) -> None:
             _add_last_fault_between(draft, bands, host, range(one.order, other.order))
     _add_crashes_of_others(draft, events, suspects)
     _add_crashes_of_receivers(draft, events)
+    _add_power_losses(draft)
     _remove_replaced_ends(draft)
 
 
@@ -90,6 +95,29 @@ def _add_crashes_of_receivers(draft: Draft, events: Sequence[StoryEvent]) -> Non
             draft.add(wording.note_event(notes[-1]))
 
 
+def _add_power_losses(draft: Draft) -> None:
+    """Adds all that the story's hosts lose in power failures, since nothing says which loss matters.
+
+    If a host has lost nothing during the story, its last power failure before the story is told.
+    """
+    begin = min(event.at for event in draft.events)
+    all_losses = [band for band in draft.trace.bands if band.fault == POWER_LOSS and band.order <= draft.last]
+    for host in dict.fromkeys(host for event in draft.events for host in event.hosts):
+        losses = [loss for loss in all_losses if loss.hosts == (host,)]
+        for loss in losses:
+            if loss.start >= min(begin, losses[-1].start):
+                draft.add(wording.fault_begins(loss))
+                _add_outage(draft, host, loss.order)
+
+
+def _add_outage(draft: Draft, host: str, number: int) -> None:
+    """Adds the crash before event `number`, and the restart after it."""
+    crashes = [note for note in draft.run.notes(host, "crash") if note.order < number]
+    restarts = [note for note in draft.run.notes(host, "boot") if number < note.order <= draft.last]
+    for note in (*crashes[-1:], *restarts[:1]):
+        draft.add(wording.note_event(note))
+
+
 def _add_interruption(draft: Draft, number: int) -> None:
     """Adds a pause, a crash or a restart. A restart comes with its crash, unless it follows at once."""
     match draft.element(number):
@@ -114,6 +142,35 @@ def _remove_replaced_ends(draft: Draft) -> None:
     for event in faults:
         if event.order in told and event.text != begun[event.order]:
             draft.remove(event)
+
+
+# ------------------------------------------------------------------ held threads
+
+
+def add_held_threads(draft: Draft, links: Sequence[Link]) -> None:
+    """Adds where the test's last hold has stopped threads, and when they continued.
+
+    If one of `links` shows what such a thread did next, and has no event yet, the release gets the call's number.
+    """
+    waits = _waits_of_the_last_hold(draft)
+    number_by_time = {link.released_at: number for number, link in enumerate(links, 1)}
+    used_numbers = {event.call for event in draft.events}
+    # All threads wait at the same line. If the code of none is shown, the first stands for all.
+    for wait in [wait for wait in waits if wait.end in number_by_time] or waits[:1]:
+        draft.add(StoryEvent(Kind.FAULT, wait.start, wait.order, wait.lane, wait.text))
+        if wait.ended_by == "code" and wait.end_order <= draft.last:
+            release = draft.add(
+                StoryEvent(Kind.FAULT, wait.end, wait.end_order, wait.lane, "the held thread continues")
+            )
+            if (number := number_by_time.get(wait.end, 0)) not in used_numbers:
+                release.call = number
+
+
+def _waits_of_the_last_hold(draft: Draft) -> list[Interval]:
+    """The earlier holds belong to rounds of the test that have passed."""
+    holds = (band.order for band in draft.trace.bands if band.fault == HOLD and band.order <= draft.last)
+    since = max(holds, default=draft.last)
+    return [wait for wait in draft.trace.intervals if wait.topic == STALL_TAG and since < wait.order <= draft.last]
 
 
 # ------------------------------------------------------------------ roles
@@ -205,7 +262,8 @@ def _are_messages_known(trace: RunTrace, one: StoryEvent, other: StoryEvent) -> 
 def _requests_between(trace: RunTrace, one: StoryEvent, other: StoryEvent, told: Collection[int]) -> list[Message]:
     """A call of the code section may come after the verdict's last event, so all requests of the run count."""
     between = (sent for sent in trace.messages.values() if one.at < sent.sent < other.at)
-    return [sent for sent in between if not sent.reply_to and sent.order not in told]
+    requests = (sent for sent in between if not sent.reply_to and not is_control_packet(sent.method, sent.body))
+    return [request for request in requests if request.order not in told]
 
 
 def _filling(draft: Draft, one: StoryEvent, other: StoryEvent) -> str:

@@ -8,7 +8,9 @@ from typing import Any
 
 from labrpc.base.host_names import host_title
 from labrpc.wire import journal
+from tester.judge.linearizability import rival_events
 from tester.report.story.events import ARROWS, Kind, Story, StoryEvent
+from tests.harness.audit import held_threads
 from tests.harness.audit.checks import Audit, Check
 from tests.harness.audit.deeds import fields_of, is_refusal
 from tests.harness.audit.failures import Failure
@@ -26,7 +28,7 @@ _NOTES = {
 }
 """The words of a note -> the event that it must be."""
 _FAULTS = {"crashes": journal.Stopped, "is shut down": journal.Stopped, "restarts": journal.Booted}
-_FAULTED = {"disconnected": "disconnect", "paused": "pause", "resumed": "resume", "a thread may be held": "hold"}
+_FAULTED = {"disconnected": "disconnect", "paused": "pause", "resumed": "resume"}
 _NOUNS = {VOTE: "vote request", APPEND: "append", INSTALL: "snapshot"}
 
 
@@ -35,7 +37,8 @@ def examine(story: Story, failure: Failure, audit: Audit) -> None:
         return
     times, lanes = [event.at for event in story.events], {lane.host for lane in story.lanes}
     has_lanes = all(host in lanes for event in story.events for host in event.hosts)
-    has_one_failure = sum(event.is_failure for event in story.events) == 1
+    rivals = rival_events(failure.report.verdict)
+    has_one_failure = sum(event.is_failure for event in story.events if event.order not in rivals) == 1
     audit.add(Check.STORY_IN_ORDER, times == sorted(times) and has_lanes and has_one_failure, story.events)
     run, links = _Run(failure), failure.report.causes.brief_chain
     for place, event in enumerate(story.events):
@@ -103,6 +106,8 @@ class _Run:
         match event.kind:
             case Kind.CHANGE:
                 return Check.CHANGE_WAS_RECORDED, self._has_change(event)
+            case Kind.FAULT if held_threads.is_about_a_thread(event):
+                return Check.THREAD_WAS_HELD, held_threads.is_true(event, self._failure)
             case Kind.FAULT:
                 return Check.FAULT_HAPPENED, self._has_fault(event)
             case Kind.REPEAT:
@@ -171,6 +176,7 @@ class _Run:
         length, _, filling = fold.text.partition(" s ")
         told = {self._events[event.order - 1].message for event in story.events if event.kind in ARROWS}
         hidden = [sent for sent in self._requests if before.at < sent.at < after.at and sent.message not in told]
+        hidden = [sent for sent in hidden if not re.fullmatch(r"Socket\.(?!data).*", sent.method)]
         phrases = re.findall(r"(\d+) (heartbeat|append|snapshot|\w+ request)", filling.replace(",", ""))
         nouns = [_noun_for(request) for request in hidden]
         if "Raft request" in filling:  # a service's story counts them together

@@ -180,3 +180,21 @@ def test_the_report_of_a_transaction_folds_the_calls_of_the_replicated_state_mac
     shown = names(failure("abort-writes-too").brief_chain)
     assert "_finish" in shown
     assert "submit" not in shown
+
+
+NAMESAKES = """\
+class Server:
+    def __init__(self):
+        self.id = 1
+
+    def spoil(self):
+        self.wanted = 2
+
+    def ask(self):
+        id = self.wanted
+        return id == self.id
+"""
+
+
+def test_a_variable_is_traced_although_its_line_reads_a_field_of_the_same_name(causes):
+    assert "self.wanted = 2" in rows(*causes(NAMESAKES, "spoil", "ask").brief_chain)

@@ -1,0 +1,92 @@
+"""Groups the packets of a client's operation into exchanges, without knowing the protocol.
+
+An exchange is what the client sends on one connection, and what it receives there before it sends again.
+"""
+
+from __future__ import annotations
+
+from typing import NamedTuple
+
+from tester.judge.trace.packet_text import grpc_frame_of, packet_of
+from tester.judge.trace.run_elements import Call, Message, RunTrace
+
+__all__ = ["is_a_session", "outline_of_a_session"]
+
+_MOST_PACKETS = 3
+"""Of a long request or answer, such as a file, an outline has only this many packets."""
+
+
+class _Exchange(NamedTuple):
+    """The packets of a request and of its answer. A server's greeting has no request."""
+
+    server: str
+    request: list[Message]
+    answer: list[Message]
+
+
+class _Packet(NamedTuple):
+    """`order` is the event at which the client sent or received `message`."""
+
+    order: int
+    server: str
+    connection: int
+    message: Message
+
+
+def _exchanges_of(trace: RunTrace, call: Call) -> list[_Exchange]:
+    """Returns the exchanges of the finished `call`, in the order of their first packets."""
+    exchanges = []
+    exchange_by_connection: dict[tuple[str, int], _Exchange] = {}
+    for _, server, connection, message in _packets_of(trace, call):
+        exchange = exchange_by_connection.get((server, connection))
+        is_request = message.source == call.host
+        if exchange is None or (is_request and exchange.answer):
+            exchange = exchange_by_connection[server, connection] = _Exchange(server, [], [])
+            exchanges.append(exchange)
+        if is_request:
+            exchange.request.append(message)
+        else:
+            exchange.answer.append(message)
+    return exchanges
+
+
+def is_a_session(trace: RunTrace, call: Call) -> bool:
+    """Whether one server has answered different requests of `call`, so that any answer may have decided its result.
+
+    A client that only repeats its request, or moves on to another server, has its result from the last answer.
+    """
+    answered = [exchange for exchange in _exchanges_of(trace, call) if exchange.request and exchange.answer]
+    requests = {(exchange.server, b"".join(map(_data_of, exchange.request))) for exchange in answered}
+    return len(requests) > len({exchange.server for exchange in answered})
+
+
+def outline_of_a_session(trace: RunTrace, call: Call) -> list[Message]:
+    """Returns the first packets of each request and answer of `call`, or [] if it is no session."""
+    if not is_a_session(trace, call):
+        return []
+    packets = []
+    for exchange in _exchanges_of(trace, call):
+        packets += exchange.request[:_MOST_PACKETS] + exchange.answer[:_MOST_PACKETS]
+    return packets
+
+
+def _packets_of(trace: RunTrace, call: Call) -> list[_Packet]:
+    packets = []
+    for message in trace.messages.values():
+        packet = packet_of(message.method, message.body)
+        if packet is None:
+            continue
+        kind, number, port, data = packet
+        if kind not in ("data", "datagram") or grpc_frame_of(kind, port, data):
+            continue
+        connection = number if kind == "data" else 0
+        if message.source == call.host:
+            packets.append(_Packet(message.order, message.target, connection, message))
+        elif message.target == call.host and message.arrivals:
+            packets.append(_Packet(message.arrival_orders[0], message.source, connection, message))
+    return sorted(packet for packet in packets if call.order < packet.order < call.end_order)
+
+
+def _data_of(message: Message) -> bytes:
+    _, _, data = message.body
+    return bytes(data)

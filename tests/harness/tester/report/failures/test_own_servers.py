@@ -1,0 +1,169 @@
+"""A report on a user's own server tells all that may have caused the failure, and guesses nothing."""
+
+from __future__ import annotations
+
+from types import SimpleNamespace
+
+import pytest
+
+from labrpc.wire.journal import Faulted
+from tester.clusters.own.find_project import ProjectSettings
+from tester.clusters.own_cluster import OwnCluster
+from tester.clusters.run import Options, Run
+from tester.engine.attempt import attempt
+from tester.report.failures.evidence import Evidence
+from tester.report.failures.report import Report
+from tester.report.failures.second_run import second_run
+from tester.report.story.events import ARROWS, Kind
+
+KIOSK = """\
+import socket, socketserver
+
+class Server:
+    def serve(self, args="--port 80"):
+        words = args.split()
+        if len(words) != 2:
+            raise ValueError(args)
+        port = int(words[1])
+        listener = socket.create_server(("", port))
+        while True:
+            with listener.accept()[0] as peer:
+                peer.sendall(b"welcome")
+                while request := peer.recv(9):
+                    answer = b"1" if request == b"take" else b"fine"
+                    peer.sendall(answer)
+
+    def main(self, args="--port 80"):
+        if not args:
+            return
+        socketserver.TCPServer(("", 80), Handler).serve_forever()
+
+    def write(self, *names):
+        for name in names:
+            open(name, "w").close()
+
+class Handler(socketserver.BaseRequestHandler):
+    def handle(self):
+        self.request.sendall(b"welcome")
+        self.request.recv(9)
+        self.request.sendall(b"1")
+
+class Client:
+    def take(self, *requests):
+        answers = {}
+        with socket.create_connection(("0", 80)) as peer:
+            peer.recv(9)
+            for request in requests:
+                peer.sendall(request.encode())
+                answers[request] = peer.recv(9)
+        return int(answers["take"])
+"""
+
+
+class Roll:
+    last = 0
+
+    def take(self, *requests):
+        self.last += 1
+        return self.last
+
+
+@pytest.fixture
+def report_of(tmp_path, monkeypatch):
+    """A function that returns the report of `script`, which fails on a cluster with a server of `KIOSK`."""
+    (tmp_path / "kiosk.py").write_text(KIOSK)
+    monkeypatch.syspath_prepend(tmp_path)
+
+    def report(script, *, records=True):
+        def play(run):
+            with pytest.raises(AssertionError) as caught:
+                script(OwnCluster(run, "kiosk:Server", 1, settings=ProjectSettings(tmp_path), power_loss=True))
+            return caught.value
+
+        with attempt(SimpleNamespace(name="test_kiosk", attempt=play), Run(1, Options())) as made:
+            recorder = second_run(made, records=records).recorder
+            return Report.of(Evidence(made.run, made.error, "test_kiosk", recorder=recorder))
+
+    return report
+
+
+def two_tickets(*requests, pause=1.0, program="serve"):
+    def script(cluster):
+        cluster.spawn(getattr(cluster.server(0), program))
+        cluster.sleep(0.1)
+        first, second = cluster.client("kiosk:Client"), cluster.client("kiosk:Client")
+        task = cluster.spawn(first.take, *requests)
+        cluster.sleep(pause)
+        second.take(*requests)
+        task.join()
+        cluster.assert_linearizable(Roll)
+
+    return script
+
+
+def asserted_ticket(*requests):
+    def script(cluster):
+        cluster.spawn(cluster.server(0).serve)
+        cluster.sleep(0.1)
+        assert cluster.client("kiosk:Client").take(*requests) == 2
+
+    return script
+
+
+@pytest.mark.parametrize(("pause", "marked_clerks"), [(0, {"c0", "c1"}), (1, {"c1"})], ids=["overlapping", "in turn"])
+def test_each_result_that_may_be_wrong_is_marked(report_of, pause, marked_clerks):
+    story = report_of(two_tickets("take", pause=pause)).story
+
+    assert {event.host for event in story.events if event.is_failure} == marked_clerks
+
+
+@pytest.mark.parametrize("script", [two_tickets, asserted_ticket])
+def test_a_session_has_all_its_exchanges_and_no_code(report_of, script):
+    report = report_of(script("hello", "take", "quit"))
+
+    labels = [event.text.strip("'") for event in report.story.events if event.kind in ARROWS and "'" in event.text]
+    assert labels[-7:] == ["welcome", "hello", "fine", "take", "1", "quit", "fine"]
+    assert not report.causes.chain
+
+
+@pytest.mark.parametrize("requests", [["take"], ["take", "take"]], ids=["once", "repeated"])
+def test_the_only_request_has_the_code_that_answered_it_without_the_servers_start(report_of, requests):
+    call = report_of(two_tickets(*requests)).causes.brief_chain[0]
+
+    line_numbers = [int(line.site.removeprefix("kiosk.py:")) for line in call.lines]
+    assert 14 in line_numbers
+    assert min(line_numbers) >= 10
+
+
+def test_a_handler_that_runs_in_the_main_thread_has_its_own_name(report_of):
+    calls = report_of(two_tickets("take", program="main")).causes.brief_chain
+
+    assert [call.name for call in calls if call.host == "0"] == ["handle"]
+
+
+def test_opening_a_connection_is_no_request(report_of):
+    story = report_of(two_tickets("take")).story
+
+    assert [event.text for event in story.events if event.kind == Kind.FOLD] == ["1.0 s without other requests"]
+
+
+@pytest.mark.parametrize("later_calls", [0, 9])
+@pytest.mark.parametrize("records", [True, False])
+def test_all_losses_of_a_power_failure_are_told(report_of, records, later_calls):
+    losses = []
+
+    def script(cluster):
+        cluster.server(0).write("a", "b", "c")
+        cluster.crash(0)
+        cluster.start(0)
+        losses[:] = (event.detail for event in cluster.journal if type(event) is Faulted and event.kind == "power loss")
+        for _ in range(later_calls):
+            cluster.sleep(0.01)
+            cluster.server(0).write()
+        assert cluster.files(0)
+
+    story = report_of(script, records=records).story
+
+    assert len(losses) == 3
+    rows = [f"server 0 loses power, and {loss.removeprefix('0 ')}" for loss in losses]
+    assert [event.text for event in story.events if event.kind == Kind.FAULT][-5:] == ["crashes", *rows, "restarts"]
