@@ -78,9 +78,11 @@ class Trail(list[Any]):
 
     Attributes:
         parents: for each thread, the length of the trail when another thread started it.
+        releases: the turns with which threads continued after the test had held them.
     """
 
     def __init__(self, host: str) -> None:
         self.host = host
         self.turns: list[Turn] = []
         self.parents: dict[int, int] = {}
+        self.releases: list[Turn] = []

@@ -11,6 +11,7 @@ from __future__ import annotations
 from collections.abc import Iterable
 
 from labrpc.analysis.recording.host import Recorder
+from labrpc.base.host_names import is_clerk
 from labrpc.base.verdict import RULES, Verdict
 from tester.judge.answers import NEWER_TERM
 from tester.judge.commitment import COMMIT_AFTER_CHECK, ON_A_MAJORITY, OWN_TERM
@@ -57,6 +58,10 @@ def with_code_of(risk: Verdict, verdict: Verdict, causes: Causes, trace: RunTrac
     if risk.blamed_event < min(recorder.recording.origins, default=0):  # only the end of a long run is recorded
         return causes
     earlier = find_causes(trace, risk, (), recorder)
+    blamed_calls = [link for link in causes.brief_chain if link.event == verdict.blamed_event]
+    blamed_sites = {link.site for link in blamed_calls if is_clerk(link.host)}
+    if any(link.site in blamed_sites for link in earlier.brief_chain[:1]):
+        return causes  # the report shows this function of the clerk already, where it has done harm
     shown = {(link.host, link.at, link.site) for link in causes.brief_chain}
     pairs = zip(earlier.chain, earlier.brief_chain[:_MOST_CALLS], strict=False)
     new = [(whole, brief) for whole, brief in pairs if (brief.host, brief.at, brief.site) not in shown]

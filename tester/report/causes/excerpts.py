@@ -14,6 +14,7 @@ from typing import NamedTuple
 from labrpc.hosts.code.recorded_values import RESULT
 from tester.report.causes.code_facts import Code, uses_of
 from tester.report.causes.guards import last_whole_iteration
+from tester.report.causes.serving_loops import start_of_serving
 from tester.report.causes.steps import Frame, Step, Values
 
 __all__ = ["Excerpt", "Row", "is_accessor", "is_informative"]
@@ -39,6 +40,7 @@ class Excerpt:
         self.steps: dict[Step, None] = {}
         self.codes: set[Code] = set()
         self._turns: dict[tuple[Frame, Code], Values] = {}
+        self._first_position = start_of_serving(anchor)
         self.add(anchor)
 
     @property
@@ -55,6 +57,8 @@ class Excerpt:
 
     def add(self, step: Step) -> None:
         """Adds `step` if the excerpt admits it, together with the statements through which it was called."""
+        if step.position < self._first_position:
+            return
         path = _path_of(step)
         if self.admits(step):
             self._choose_iterations(path)

@@ -16,6 +16,7 @@ from tester.judge.trace.packet_text import SOCKET, grpc_frame_of, packet_of
 from tester.judge.trace.payload_decoding import err_of
 from tester.judge.trace.raft_exchanges import Append, Vote, exchange_of
 from tester.judge.trace.run_elements import Band, Call, Message, Note, RunTrace
+from tester.judge.trace.socket_exchanges import outline_of_a_session
 from tester.report.clues.clue import JudgedRun
 from tester.report.state.server_states import ServerStates
 from tester.report.story import wording
@@ -165,6 +166,8 @@ class Draft:
         if is_clerk(call.host):
             for request in self._deciding_attempts(call):
                 self.add_exchange(request)
+            for packet in outline_of_a_session(self.trace, call) if has_returned else ():
+                self.add_exchange(packet)
         if not has_returned:
             return self.add(wording.call_begins(call))
         # A clerk's first request shows when its operation began. A server's call has no such arrow.

@@ -23,13 +23,14 @@ from tester.judge.commitment import COMMIT_AFTER_CHECK, ON_A_MAJORITY, OWN_TERM
 from tester.judge.data_races import NO_RACE
 from tester.judge.election_timers import TIMER_RESET
 from tester.judge.graded_rules import STEADY_TERM, TAKES_SNAPSHOTS
+from tester.judge.linearizability import rival_events
 from tester.judge.progress import LEADER_IN_TIME, SAME_TERM
 from tester.judge.trace.run_elements import Call, Note, RunTrace
 from tester.report.causes.find_causes import Causes
 from tester.report.causes.named_events import answerers, is_above_raft
 from tester.report.clues.rule_groups import STALLED
 from tester.report.story import listing, wording
-from tester.report.story.background import add_faults, add_roles, folds, move_overtaken_arrows
+from tester.report.story.background import add_faults, add_held_threads, add_roles, folds, move_overtaken_arrows
 from tester.report.story.draft import Draft
 from tester.report.story.earlier_events import add_earlier_events
 from tester.report.story.events import Kind, Story, StoryEvent, in_order
@@ -74,6 +75,7 @@ def story_of(
         _add_last_events(draft)
     suspects = _suspects(draft, causes)
     add_faults(draft, suspects)
+    add_held_threads(draft, causes.brief_chain)
     add_roles(draft, suspects)
     move_overtaken_arrows(draft)
     events = [*draft.events, *folds(draft)]
@@ -114,7 +116,8 @@ def _add_verdict(draft: Draft) -> None:
     if blamed is not None and _is_report(draft, verdict.blamed_event):  # its text would only repeat the verdict
         draft.remove(blamed)
     elif blamed is not None and _blames_an_event(verdict):
-        blamed.is_failure = True
+        for event in filter(None, (blamed, *map(events.get, rival_events(verdict)))):
+            event.is_failure = True
         return
     host, text = _ending(draft)
     draft.add(StoryEvent(Kind.ACTION, draft.trace.end, draft.last + 1, host, text, is_failure=True))

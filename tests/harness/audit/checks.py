@@ -54,6 +54,9 @@ class Check(Enum):
     FOLD_IS_TRUE = "story: a fold has that length, and hides exactly the requests that it counts"
     REPEAT_IS_TRUE = "story: the journal has at least that many attempts, or that silence"
 
+    # held_threads.py
+    THREAD_WAS_HELD = "story: during a hold, a thread stopped at that line or went on, at that time"
+
     # named_events.py
     VERDICT_HAS_EVENTS = "a verdict names an event"
     BLAMED_EVENT = "the event that a verdict blames is one of its events"

@@ -28,6 +28,7 @@ _WRONG_ENTRY = "only-the-length-of-the-log-is-checked", "test_leader_failure"
 _REPLACED_ENTRIES = "sender-counts-an-old-reply", "test_rejoin"
 _NO_LEADER = "vote-outlives-its-term", "test_re_election"
 _LOST_VOTE = "vote-not-saved", "test_persist_basic"
+_HELD_READER = "snapshot-thread-takes-the-lock-first", "test_rsm_snapshot"
 
 Change = Callable[[Report], Report]
 
@@ -136,6 +137,8 @@ CASES = [
     Case(Check.ARROW_LABEL, _row(Kind.SENT, text="refused, retry_from 9")),
     Case(Check.NOTE_HAPPENED, _row(Kind.ACTION, text="applies 999: x")),
     Case(Check.FAULT_HAPPENED, _row(Kind.FAULT, text="paused"), _NO_LEADER),
+    Case(Check.THREAD_WAS_HELD, _texts("at kvraft/rsm.py:", "at kvraft/rsm.py:1"), _HELD_READER),
+    Case(Check.THREAD_WAS_HELD, _row(Kind.FAULT, at=1), _HELD_READER),
     Case(Check.CHANGE_WAS_RECORDED, _row(Kind.CHANGE, text="commit_index = 999"), _WRONG_ENTRY),
     Case(Check.CALL_OF_AN_EVENT, _row(Kind.REPEAT, call=1), _NO_LEADER),
     Case(Check.FOLD_IS_TRUE, _row(Kind.FOLD, text="99.0 s later"), _WRONG_ENTRY),

@@ -19,6 +19,7 @@ from rich.text import Text
 from labrpc.base.host_names import host_title, is_clerk
 from labrpc.wire.codec import Record
 from tester.base.text import seconds
+from tester.judge.linearizability import rival_events
 from tester.judge.operation_story import FINAL_ERRS
 from tester.judge.trace.message_text import call_text, request_text, result_text, words
 from tester.judge.trace.packet_text import SOCKET
@@ -66,7 +67,7 @@ def operations_picture(scene: Scene) -> Picture | None:
     holds = {hold.order: hold for hold in holds_of(scene.trace)}
     groups = []
     for call in calls:
-        bars = [_bar(scene, call, is_blamed=call is named[0])]
+        bars = [_bar(scene, call, is_blamed=call is named[0] or call.end_order in rival_events(scene.verdict))]
         if call in named[:2]:
             bars += _attempts(scene, call)
         if hold := holds.get(call.end_order):
