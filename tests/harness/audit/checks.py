@@ -60,6 +60,9 @@ class Check(Enum):
     SUBJECT_TABLE = "subject: the run has the put, step, commit and get in a row of the table"
     SUBJECT_CLUE = "subject: the host that is said to have spoiled or blocked the subject has done that"
 
+    # held_threads.py
+    THREAD_WAS_HELD = "story: during a hold, a thread stopped at that line or went on, at that time"
+
     # named_events.py
     VERDICT_HAS_EVENTS = "a verdict names an event"
     BLAMED_EVENT = "the event that a verdict blames is one of its events"
