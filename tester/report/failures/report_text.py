@@ -42,7 +42,7 @@ def report_text(
         facts.append(("journal", f"{report.events} events, hash {report.journal_hash}"))
     sections = [
         parts.box([*parts.more(), *parts.obstacles()]),
-        list(_remarks(report)),
+        [parts.names.in_line(line) for line in _remarks(report)],
         parts.story(),
         parts.picture(),
         parts.detail(),
