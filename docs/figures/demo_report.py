@@ -1,6 +1,6 @@
 """Draws the README's picture: the report of the demo's failure, as pytest prints it in a terminal with colours.
 
-python docs/figures/demo_report.py     double-vote with seed 2 --pytest--> demo_report.svg
+python docs/figures/demo_report.py     server-0-is-nobody with seed 369 --pytest--> demo_report.svg
 """
 
 from __future__ import annotations
@@ -23,7 +23,7 @@ __all__ = ["FILE", "MISTAKE", "SEED", "TEST", "picture"]
 
 FILE = Path(__file__).with_suffix(".svg")
 ROOT = FILE.parents[2]
-TEST, SEED, MISTAKE = "test_many_elections", 2, "double-vote"
+TEST, SEED, MISTAKE = "test_initial_election", 369, "server-0-is-nobody"
 """The run in which `tester demo` catches its broken Raft."""
 
 

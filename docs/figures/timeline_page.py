@@ -1,6 +1,6 @@
 """Takes screenshots of the story on the page of the README's failure. `make figures` runs it; it needs Chromium.
 
-double-vote under seed 2 --its page--> timeline_page_light.png, timeline_page_dark.png
+the run of demo_report.py --its page--> timeline_page_light.png, timeline_page_dark.png
 """
 
 from __future__ import annotations

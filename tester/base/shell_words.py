@@ -8,7 +8,7 @@ import shlex
 from collections.abc import Iterable
 from pathlib import Path
 
-__all__ = ["command_line", "folded", "quoted", "relative"]
+__all__ = ["command_line", "folded", "quoted", "readable", "relative"]
 
 _PLAIN = re.compile(r"[\w/:=+][\w/:=+.-]*|\.[\w/.-]*|-[\w-]*(=[\w/:.-]+)?", re.ASCII)
 """Matches the words that need no quotes in either cmd or PowerShell."""
@@ -50,3 +50,10 @@ def relative(path: Path, start: Path | None = None) -> str:
         return Path(os.path.relpath(path, start)).as_posix()
     except ValueError:
         return path.absolute().as_posix()
+
+
+def readable(path: Path, start: Path | None = None) -> str:
+    """Is like `relative`, but returns the absolute path if `path` is far from `start`, as an installed package is."""
+    relative_path, absolute_path = relative(path, start), Path(os.path.abspath(path)).as_posix()
+    leads_through_the_root = relative_path.endswith(f"..{absolute_path}")
+    return absolute_path if leads_through_the_root or relative_path.startswith("../../../") else relative_path
