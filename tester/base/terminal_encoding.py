@@ -24,15 +24,15 @@ _HANDLER = "raftlab.similar"
 _SIMILAR = {
     "§": "section ", "…": "...",
     "◄": "<", "►": ">", "←": "<", "→": ">", "«": "<", "»": ">", "✕": "x", "✗": "X", "↻": "*", "⏎": "/",
-    "█": "#", "┃": "#", "╏": "!", "┊": ":", "╌": ".", "┄": ".",
+    "█": "#", "┃": "#", "╏": "!", "┊": ":", "┋": "=", "╎": ";", "╌": ".", "┄": ".",
     "×": "x", "µ": "u", "·": ".", "•": "*", "–": "-", "—": "-", "−": "-", "“": '"', "”": '"', "‘": "'", "’": "'",
     "\N{NO-BREAK SPACE}": " ",
 }  # fmt: skip
 
-_GAP = re.compile(r"([ -~\x1b]*?)( {2,}(?=[^ \n])| (?=(?:\x1b\[[\d;]*m)*[│┃╏┊]))")
+_GAP = re.compile(r"([ -~\x1b]*?)( {2,}(?=[^ \n])| (?=(?:\x1b\[[\d;]*m)*[│┃╏┊┋╎]))")
 """Matches the rest of a column's text, and the spaces before the next column."""
 
-_DRAWING = re.compile(r"[^\n]*?[│┃╏┊◄►✕╮]")
+_DRAWING = re.compile(r"[^\n]*?[│┃╏┊┋╎◄►✕╮]")
 """Matches the rest of a line that has a lane, an arrow or the edge of a box."""
 
 

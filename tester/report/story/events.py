@@ -55,6 +55,7 @@ class StoryEvent(Struct, omit_defaults=True):
         call: the number of the call in the report's code section that belongs to this event, or 0.
         is_failure: whether this is the event at which the test failed.
         shapes: the shapes of the lanes after the event. A lane that is missing is plain.
+        disconnected: the hosts of the story that are disconnected after the event.
     """
 
     kind: Kind
@@ -66,6 +67,7 @@ class StoryEvent(Struct, omit_defaults=True):
     call: int = 0
     is_failure: bool = False
     shapes: dict[str, Shape] = {}
+    disconnected: tuple[str, ...] = ()
 
     @property
     def hosts(self) -> tuple[str, ...]:

@@ -9,7 +9,7 @@ from typing import NamedTuple
 
 from labrpc.analysis.recording.recording import ServerState
 from labrpc.base.host_names import is_clerk
-from tester.judge.trace.faults import PAUSE
+from tester.judge.trace.faults import PAUSE, Blocks
 from tester.judge.trace.run_elements import RunTrace
 from tester.report.state.server_states import ServerStates, standing
 from tester.report.story.events import Kind, Lane, Shape, Story, StoryEvent, in_order
@@ -29,17 +29,19 @@ class _Switch(NamedTuple):
 
 
 class LaneStates:
-    """Crashes and pauses come from the journal, and roles from the servers' own fields."""
+    """Crashes, pauses and disconnections come from the journal, and roles from the servers' own fields."""
 
     def __init__(self, trace: RunTrace) -> None:
         self._states = ServerStates(trace)
         self._switches: dict[str, list[_Switch]] = defaultdict(list)
         for switch in sorted(_switches_in(trace)):
             self._switches[switch.host].append(switch)
-        self._pauses = [band for band in trace.bands if band.fault == PAUSE]
+        blocking_bands = [band for band in trace.bands if band.fault.blocks is Blocks.HOST]
+        self._pauses = [band for band in blocking_bands if band.fault == PAUSE]
+        self._disconnections = [band for band in blocking_bands if band.fault != PAUSE]
         changes = {switch.order for switches in self._switches.values() for switch in switches}
-        changes.update(band.order for band in self._pauses)
-        changes.update(band.end_order for band in self._pauses if band.end_order is not None)
+        changes.update(band.order for band in blocking_bands)
+        changes.update(band.end_order for band in blocking_bands if band.end_order is not None)
         self._changing_events = sorted(changes)
         self._changing_times = [state.at for state in trace.states]
 
@@ -49,12 +51,15 @@ class LaneStates:
         if not ordered:
             return Story(scenario=scenario)
         shapes_by_change: dict[tuple[int, int], dict[str, Shape]] = {}
+        disconnected_by_change: dict[tuple[int, int], tuple[str, ...]] = {}
         for event in ordered:
             change = bisect_right(self._changing_events, event.order), bisect_right(self._changing_times, event.at)
             if change not in shapes_by_change:  # the events between two changes share one dict
                 shapes = {host: self._shape(host, event.at, event.order) for host in hosts}
                 shapes_by_change[change] = {host: shape for host, shape in shapes.items() if shape != Shape.PLAIN}
+                disconnected_by_change[change] = self._disconnected(hosts, event.order)
             event.shapes = shapes_by_change[change]
+            event.disconnected = disconnected_by_change[change]
         return Story([self._lane(host, ordered[0]) for host in hosts], ordered, scenario, has_guessed_roles=False)
 
     def _lane(self, host: str, first: StoryEvent) -> Lane:
@@ -70,6 +75,10 @@ class LaneStates:
         if any(host in band.hosts and band.is_in_force(order) for band in self._pauses):
             return Shape.PAUSED
         return _SHAPES.get(self._state(host, at, order).role, Shape.PLAIN)
+
+    def _disconnected(self, hosts: Sequence[str], order: int) -> tuple[str, ...]:
+        bands = [band for band in self._disconnections if band.is_in_force(order)]
+        return tuple(host for host in hosts if any(band.blocks_host(host) for band in bands))
 
     def _state(self, host: str, at: int, order: int) -> ServerState:
         """A test may stop several servers in one instant. Each of them keeps its state until its own turn."""

@@ -99,6 +99,10 @@ class Layout:
         known = row.event.shapes
         return [Shape.PLAIN if column.is_shared else known.get(column.hosts[0], Shape.PLAIN) for column in self.columns]
 
+    def is_disconnected(self, row: Row, place: int) -> bool:
+        """Whether all hosts of a column are disconnected in `row`."""
+        return all(host in row.event.disconnected for host in self.columns[place].hosts)
+
     def label(self, row: Row) -> str:
         """Returns all that a row says. It names the hosts that the columns do not identify."""
         if not any(self._is_shared(host) for host in (*row.hosts, *row.targets)):
@@ -126,7 +130,8 @@ class Layout:
     def _add(self, row: Row, event: StoryEvent) -> bool:
         if not event.target:
             row.hosts.append(event.host)
-            row.event = replace(row.event, shapes=event.shapes)  # if two servers crash, both lanes end here
+            # If two servers crash, both lanes end here.
+            row.event = replace(row.event, shapes=event.shapes, disconnected=event.disconnected)
             return True
         is_broadcast = row.hosts == [event.host] and not self._is_shared(event.host)
         if is_broadcast and event.target not in row.targets:

@@ -106,7 +106,8 @@ def _label(layout: Layout, row: Row) -> Markup:
 
 def _lanes(layout: Layout, row: Row) -> Iterator[Markup]:
     for place, shape in enumerate(layout.shapes(row)):
-        yield tag("i", class_=f"lane {shape}", style=_own_columns(place))
+        classes = f"lane {shape} disconnected" if layout.is_disconnected(row, place) else f"lane {shape}"
+        yield tag("i", class_=classes, style=_own_columns(place))
 
 
 def _arrow(layout: Layout, row: Row) -> Iterator[Markup]:

@@ -4,11 +4,11 @@
               leader, term 1         follower, term 1
      0.503          ┃───── append 3–4 ─────►│
      0.636          ┃╌╌╌ [1] heartbeat ╌╌╌╌►│
-     0.636          ┃            log shrinks from 5 items to 1
+     0.636          ┃                       │ log has 1–2
 
-A lane's shape shows its host's role, a dashed arrow is late, one that ends in ✕ is lost, and one that ends in ○ has
-not arrived yet. Colours only repeat that. No text covers another text, and no note covers another lane. If the lanes
-are narrow, the labels stand at the right:
+A lane's shape shows its host's role, and whether the host is disconnected. A dashed arrow is late, one that ends in ✕
+is lost, and one that ends in ○ has not arrived yet. Colours only repeat that. No text covers another text, and no note
+covers another host's lane. If the lanes are narrow, the labels stand at the right:
 
      0.503  ┃──►│   │   0 → 1: append 3–4
 """
@@ -17,7 +17,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterator, Sequence
-from itertools import groupby, pairwise
+from itertools import accumulate, groupby, pairwise
 
 from rich.cells import cell_len, chop_cells
 from rich.text import Span, Text
@@ -25,7 +25,8 @@ from rich.text import Span, Text
 from labrpc.base.host_names import host_title
 from tester.base.text import shortened
 from tester.report.story.events import Kind, Shape, Story, StoryEvent
-from tester.report.timeline.diagram_layout import Layout, Row
+from tester.report.timeline.diagram_layout import Column, Layout, Row
+from tester.report.timeline.lane_spacing import Wish, spaced
 
 __all__ = ["CAUSE", "FAILURE", "diagram_lines", "listing_lines"]
 
@@ -39,25 +40,36 @@ _LANES = {
     Shape.PAUSED: ("┊", "dim"),
     Shape.DOWN: (" ", ""),
 }
+_DISCONNECTED_LANES = {"│": "┊", "╏": "╎", "┃": "┋"}
 _HEADLESS_TIPS = {Kind.LOST: "✕", Kind.SENT: "○"}
-_STYLES = {Kind.FAULT: "magenta", Kind.FOLD: "dim", Kind.OUTPUT: "dim", Kind.CHANGE: "cyan", Kind.REPEAT: "bold"}
+_STYLES = {Kind.FAULT: "italic", Kind.FOLD: "dim", Kind.OUTPUT: "dim", Kind.CHANGE: "cyan", Kind.REPEAT: "bold"}
 
 _GUTTER = 8
 """The width of the column of times."""
 _LEAST_STEP, _MOST_STEP = 18, 34
-"""The distance between two wide lanes. At the least, "candidate, term 2" fits above each lane."""
+"""The width that a wide lane has on average. At the least, "candidate, term 2" fits above each lane."""
+_LEAST_GAP, _USUAL_GAP = 14, 24
+"""The distance between two lanes of a story, if no text between them needs more."""
 _FEWEST_WIDE_LANES = 3
 _LEAST_LABEL = 24
 """Narrow lanes leave at least this many columns for the labels."""
-_BESIDE_A_LABEL = 2
-"""The spaces that separate a label from the shaft of its arrow."""
-_MOST_LINES_ON_AN_ARROW = 3
-"""A label that needs more lines stands below its arrow, where it may use the whole width."""
+_AROUND_A_NOTE = 3
+"""What a text cannot use of the distance between two lanes: a lane, and a space on each side."""
+_AROUND_A_LABEL = 6
+"""On an arrow, the head and a piece of the shaft on each side come on top of that."""
+_PADDING = 4
+_MOST_LINES_BELOW_AN_ARROW = 2
+"""If the rest of a label needs more lines, it may use the whole width."""
+_LINES_FOR_WHOLE_LANES = 2
+"""A note has twice as much room if it interrupts its lane. Notes do so if that saves more than this many lines."""
 
-_AFTER_A_WORD = re.compile(r"(?<= )(?!\d)")
-"""A number stays with the word before it."""
-_INSIDE_A_WORD = re.compile(r"(?<=[ =(])")
-_AFTER_A_CLAUSE = re.compile(r"(?<=, )|(?<= )(?=\()")
+_BREAKS = (
+    re.compile(r"(?<=, )(?![^(]*\))|(?<=\) )"),  # between two fields, or after a call
+    re.compile(r"(?<= )(?=\()|(?<=, )"),
+    re.compile(r"(?<= )(?![\d#=])"),  # a number stays with the word before it
+    re.compile(r"(?<=[ =(])"),
+)
+"""The places at which a line may break, the best first."""
 
 
 def diagram_lines(story: Story, width: int) -> Iterator[Text]:
@@ -65,13 +77,18 @@ def diagram_lines(story: Story, width: int) -> Iterator[Text]:
     most = (width - _GUTTER) // _LEAST_STEP
     if most < min(len(story.lanes), _FEWEST_WIDE_LANES):
         return _Narrow(story, width).lines()
-    return _Wide(Layout(story, most), width).lines()
+    layout = Layout(story, most)
+    with_whole_lanes = list(_Wide(layout, width, has_notes_beside=True).fitted().lines())
+    with_interrupted_lanes = list(_Wide(layout, width).fitted().lines())
+    if len(with_whole_lanes) > len(with_interrupted_lanes) + _LINES_FOR_WHOLE_LANES:
+        return iter(with_interrupted_lanes)
+    return iter(with_whole_lanes)
 
 
 def listing_lines(story: Story, width: int) -> Iterator[Text]:
     """Draws a long list of events. As many hosts as possible get a lane, even if the lanes must be narrow for that."""
     if len(story.lanes) * _LEAST_STEP <= width - _GUTTER:
-        return diagram_lines(story, width)
+        return _Wide(Layout(story, len(story.lanes)), width).lines()
     return _Narrow(story, width).lines()
 
 
@@ -90,15 +107,33 @@ def _role_style(shape: Shape) -> str:
 
 
 def _wrapped(text: str, room: int) -> list[str]:
-    """Wraps `text` into lines of at most `room` cells. A line breaks after a comma if that needs no further line."""
+    """Wraps `text` into lines of at most `room` cells. It uses the best breaks that need no further line."""
     if cell_len(text) <= room:
         return [text]
-    words = [_INSIDE_A_WORD.split(word) if cell_len(word) > room else [word] for word in _AFTER_A_WORD.split(text)]
-    by_words = _filled([piece for pieces in words for piece in pieces], room)
-    clauses = _AFTER_A_CLAUSE.split(text)
-    if any(cell_len(clause.rstrip()) > room for clause in clauses):
-        return by_words
-    return min(_filled(clauses, room), by_words, key=len)
+    return min((_filled(_pieces(text, room, rank), room) for rank in range(len(_BREAKS) - 1)), key=len)
+
+
+def _pieces(text: str, room: int, rank: int = 0) -> list[str]:
+    """Splits `text` at the breaks of one rank, and each piece that is still too long at those of the next."""
+    if cell_len(text.rstrip()) <= room or rank == len(_BREAKS):
+        return [text]
+    return [piece for part in _BREAKS[rank].split(text) for piece in _pieces(part, room, rank + 1)]
+
+
+def _first_line(text: str, room: int) -> str:
+    """Returns as much of `text` as fits before a good break. It is "" if the first word is too long."""
+    pieces = _pieces(text, room)
+    if cell_len(pieces[0].rstrip()) > room:
+        return ""
+    return "".join(_filled(pieces, room)[:1])
+
+
+def _room_for(text: str, most_lines: int) -> int:
+    """Returns the least width at which `text` takes at most `most_lines` lines, with good breaks."""
+    room = max(1, cell_len(text) // most_lines, *map(cell_len, text.split()))
+    while len(_filled(_pieces(text, room), room)) > most_lines:
+        room += 1
+    return room
 
 
 def _filled(pieces: Sequence[str], room: int) -> list[str]:
@@ -164,8 +199,12 @@ class _Drawing:
 
     def with_lanes(self, row: Row, time: str = "") -> _Line:
         line = self.with_time(time)
-        for lane, shape in zip(self.lanes, self.layout.shapes(row), strict=True):
-            line.write(lane, *_LANES[shape])
+        for place, shape in enumerate(self.layout.shapes(row)):
+            sign, style = _LANES[shape]
+            if self.layout.is_disconnected(row, place):
+                sign = _DISCONNECTED_LANES.get(sign, sign)
+                style = f"dim {style}"
+            line.write(self.lanes[place], sign, style)
         return line
 
     def with_time(self, time: str) -> _Line:
@@ -188,10 +227,41 @@ class _Drawing:
 
 
 class _Wide(_Drawing):
-    def __init__(self, layout: Layout, width: int) -> None:
+    """Its lanes are evenly spaced at first. Notes stand to the right of their lanes, or else in place of them."""
+
+    def __init__(self, layout: Layout, width: int, *, has_notes_beside: bool = False) -> None:
         count = len(layout.columns)
         self._step = min(_MOST_STEP, (width - _GUTTER) // max(count, 1))
         super().__init__(layout, width, [_GUTTER + self._step // 2 + self._step * place for place in range(count)])
+        self._has_notes_beside = has_notes_beside
+
+    def fitted(self) -> _Wide:
+        """Moves the lanes so that few texts must be wrapped. It helps the texts with the most lines first."""
+        if not self.lanes:
+            return self
+        sizes = [max(map(cell_len, self._heading_of(column))) for column in self.layout.columns]
+        between = [max(_LEAST_GAP, (left + 1) // 2 + 1 + right // 2) for left, right in pairwise(sizes)]
+        least_widths = [max(sizes[0], _LEAST_GAP) // 2, *between, (max(sizes[-1], _LEAST_GAP) + 1) // 2]
+        rows = [row for row in self.layout.rows() if row.hosts]
+        rounds = [[wish for row in rows for wish in self._wishes(row, lines)] for lines in (4, 3, 2, 1)]
+        # A note that fills its whole gap would seem to belong to either lane.
+        rounds.append([Wish(wish.gaps, wish.width + _PADDING) for wish in rounds[-1]])
+        inner_gaps = [range(gap, gap + 1) for gap in range(1, len(self.lanes))]
+        rounds += ([Wish(gap, width) for gap in inner_gaps] for width in range(_LEAST_GAP, _USUAL_GAP + 1))
+        widths = spaced(least_widths, rounds, self.width - _GUTTER)
+        self.lanes = [_GUTTER + distance for distance in accumulate(widths[:-1])]
+        return self
+
+    def _wishes(self, row: Row, most_lines: int) -> list[Wish]:
+        """Asks for the room in which the text of `row` takes at most `most_lines` lines."""
+        room = _room_for(self.layout.label(row), most_lines)
+        if self.layout.is_arrow(row):
+            left, right = self._labelled_shaft(row)
+            return [Wish(range(left + 1, right + 1), room + _AROUND_A_LABEL)]
+        places = self.layout.places(row.hosts)
+        if self._has_notes_beside:
+            return [Wish(range(place + 1, place + 2), room + _AROUND_A_NOTE) for place in places]
+        return [Wish(range(place, place + 2), room + _AROUND_A_NOTE) for place in places]
 
     def lines(self) -> Iterator[Text]:
         yield from self._headings()
@@ -207,11 +277,15 @@ class _Wide(_Drawing):
     def _headings(self) -> Iterator[Text]:
         titles, subtitles, room = _Line(self.width), _Line(self.width), range(_GUTTER - 1, self.width)
         for lane, column in zip(self.lanes, self.layout.columns, strict=True):
-            titles.centre(shortened(column.title, self._step - 1), "bold", lane, room)
-            # With a long term, the comma and the word "term" would not fit.
-            subtitle = column.subtitle if len(column.subtitle) < self._step else column.subtitle.replace(", term", "")
-            subtitles.centre(shortened(subtitle, self._step - 1), _role_style(column.shape) or "dim", lane, room)
+            title, subtitle = self._heading_of(column)
+            titles.centre(title, "bold", lane, room)
+            subtitles.centre(subtitle, _role_style(column.shape) or "dim", lane, room)
         yield from filter(None, (titles.text(), subtitles.text()))
+
+    def _heading_of(self, column: Column) -> tuple[str, str]:
+        # With a long term, the comma and the word "term" would not fit.
+        subtitle = column.subtitle if len(column.subtitle) < self._step else column.subtitle.replace(", term", "")
+        return shortened(column.title, self._step - 1), shortened(subtitle, self._step - 1)
 
     def _banner(self, row: Row) -> Iterator[_Line]:
         """Draws a row that concerns all hosts. It interrupts the lanes, instead of covering some of them."""
@@ -242,37 +316,46 @@ class _Wide(_Drawing):
     def _room_of(self, place: int, *, is_alone: bool) -> range:
         """Returns the columns that a note may use. They reach almost to the next lanes, unless those have notes too."""
         lane = self.lanes[place]
-        if not is_alone:
-            return range(lane - self._step // 2 + 1, lane + self._step // 2)
         start = self.lanes[place - 1] + 2 if place else _GUTTER
         stop = self.lanes[place + 1] - 1 if place + 1 < len(self.lanes) else self.width
+        if self._has_notes_beside:
+            return range(lane + 2, stop)
+        if not is_alone and place:
+            start = (start + lane) // 2
+        if not is_alone and place + 1 < len(self.lanes):
+            stop = (lane + stop + 1) // 2
         return range(start, stop)
 
     def _arrow(self, row: Row) -> Iterator[_Line]:
+        """A label begins on its arrow, where it leaves some of the shaft on both sides. The rest stands below."""
         label, style = self.layout.label(row), _style_of(row.event)
-        room = self._shaft(row)
-        middle = (room.start + room.stop) // 2
-        parts = _wrapped(label, len(room) - _BESIDE_A_LABEL)
-        if len(parts) > _MOST_LINES_ON_AN_ARROW:
+        left, right = (self.lanes[place] for place in self._labelled_shaft(row))
+        points_right = left == self.lanes[self.layout.places(row.hosts)[0]]
+        shaft = range(left + 1, right - 1) if points_right else range(left + 2, right)
+        middle = (shaft.start + shaft.stop) // 2
+        beginning = _first_line(label, right - left - _AROUND_A_LABEL)
+        line = self.with_lanes(row, row.time)
+        self.draw_arrow(line, row)
+        if beginning:
+            line.centre(f" {beginning} ", style, middle, shaft[1:-1])
+        yield line
+
+        rest = label.strip().removeprefix(beginning).strip()
+        room = range(left + 1, right)
+        has_a_long_word = any(cell_len(word) > len(room) - 2 for word in rest.split())
+        if has_a_long_word or len(_wrapped(rest, len(room) - 2)) > _MOST_LINES_BELOW_AN_ARROW:
             room = range(_GUTTER, self.width)
-            parts = ["", *_wrapped(label, len(room) - _BESIDE_A_LABEL)]
-        for number, part in enumerate(parts):
-            line = self.with_lanes(row, "" if number else row.time)
-            if not number:
-                self.draw_arrow(line, row)
-            if part:
-                line.centre(f" {part} ", style, middle, room)
+        for part in filter(None, _wrapped(rest, len(room) - 2)):
+            line = self.with_lanes(row)
+            line.centre(f" {part} ", style, middle, room)
             yield line
 
-    def _shaft(self, row: Row) -> range:
-        """Returns the longest part of the arrow's shaft between the sender and a head."""
+    def _labelled_shaft(self, row: Row) -> tuple[int, int]:
+        """Returns the places of the left and the right end of the longest shaft between the sender and a head."""
         [source] = self.layout.places(row.hosts)
-        targets = self.layout.places(row.targets)
-        left = [place for place in targets if place < source][-1:]
-        right = [place for place in targets if place > source][:1]
-        shafts = [range(self.lanes[source] + 1, self.lanes[place] - 1) for place in right]
-        shafts += (range(self.lanes[place] + 2, self.lanes[source]) for place in left)
-        return max(shafts, key=len)
+        shafts = pairwise(sorted({source, *self.layout.places(row.targets)}))
+        from_the_sender = [shaft for shaft in shafts if source in shaft]
+        return max(reversed(from_the_sender), key=lambda shaft: shaft[1] - shaft[0])
 
 
 class _Narrow(_Drawing):

@@ -24,7 +24,7 @@ _MARGIN = 12
 _LONG = 4
 """Pieces of text with more characters than this get a fixed width."""
 
-_LANES = {"│": (1, 1), "┃": (3, 1), "╏": (3, 2), "┊": (1, 4)}
+_LANES = {"│": (1, 1), "┃": (3, 1), "╏": (3, 2), "┊": (1, 4), "┋": (3, 4), "╎": (1, 2)}
 """The thickness of each kind of lane, and the number of its dashes in one row. One dash is a solid line."""
 _SHAFT = 1.2
 _DASH = 0.6

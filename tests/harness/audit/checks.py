@@ -15,6 +15,7 @@ class Check(Enum):
     CHART = "state: a server had each state that the page's chart shows, at that time"
     HEADING = "state: a server had the role and the term in the heading of its lane"
     LANE_SHAPE = "state: a host had the role, or was paused or down, as its lane shows in each row"
+    LANE_CONNECTION = "state: a lane is drawn as disconnected exactly while its host was"
     NO_GUESSED_ROLE = "state: without a recording, no lane shows a role or a term"
     ROLE_ROW = "state: a server got the role, term or commit index of a row at that time"
     LOG_ROW = "state: a server had the log that a row describes"

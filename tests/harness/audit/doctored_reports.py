@@ -148,6 +148,7 @@ CASES = [
     Case(Check.HEADING, _headings(shape=Shape.PAUSED)),
     Case(Check.LANE_SHAPE, _row(Kind.MESSAGE, shapes={})),
     Case(Check.LANE_SHAPE, _row(Kind.MESSAGE, shapes={"0": Shape.CANDIDATE})),
+    Case(Check.LANE_CONNECTION, _row(Kind.MESSAGE, disconnected=("0",))),
     Case(Check.NO_GUESSED_ROLE, _row(Kind.MESSAGE, shapes={"0": Shape.LEADER}), is_recorded=False),
     Case(Check.ROLE_ROW, _row(Kind.ROLE, text="leader, term 9"), _WRONG_ENTRY),
     Case(Check.ROLE_ROW, _row(Kind.ROLE, text="commits 1"), _WRONG_ENTRY),

@@ -8,6 +8,7 @@ from tempfile import TemporaryDirectory
 from tests.harness.audit import (
     calls,
     clue_checks,
+    connection_checks,
     finding_checks,
     named_events,
     picture_checks,
@@ -35,6 +36,7 @@ def examine(failure: Failure, audit: Audit) -> None:
     calls.examine(failure, audit)
     story_checks.examine(failure.report.story, failure, audit)
     state_checks.examine(failure, audit)
+    connection_checks.examine(failure, audit)
     picture_checks.examine(failure, audit)
     sentences = [(finding.text, finding.events) for finding in causes.findings]
     for clue in causes.clues:

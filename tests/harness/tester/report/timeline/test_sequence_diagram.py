@@ -67,25 +67,42 @@ def test_every_word_is_drawn_and_no_line_is_too_long(width, draw):
         assert re.findall(r"w\d+x\d", "\n".join(lines)) == words
 
 
-def test_a_note_leaves_the_other_lanes_whole():
-    lanes = [Lane(host) for host in "012"]
-    story = Story(lanes, [StoryEvent(Kind.ACTION, 0, 1, "1", "a long note " * 10)])
+@pytest.mark.parametrize(("repeats", "lanes_in_a_row"), [(2, 3), (12, 2)])
+def test_a_note_stands_beside_its_lane_if_there_is_room_and_leaves_the_other_lanes_whole(repeats, lanes_in_a_row):
+    notes = [StoryEvent(Kind.ACTION, 0, 1, "1", "a long note " * repeats)] * 4
 
-    heading, *rows = drawn(story, 80)
+    heading, *rows = drawn(Story([Lane(host) for host in "012"], notes), 80)
 
-    assert heading.split() == ["server", "0", "server", "1", "server", "2"]
-    assert len(rows) > 1
-    assert {(row.index("│"), row.rindex("│"), row.count("│")) for row in rows} == {(20, 68, 2)}
+    outer_lanes = heading.index("server 0") + 4, heading.index("server 2") + 4
+    assert {(row.index("│"), row.rindex("│"), row.count("│")) for row in rows} == {(*outer_lanes, lanes_in_a_row)}
 
 
-def test_a_label_that_is_far_longer_than_its_arrow_stands_below_it_in_one_piece():
-    label = "put('configurations', '[1, 1, 2, 2, 3, 3]', 7)"
+def test_lanes_move_apart_for_a_long_label():
+    label = "finish <A> 'a1-13', commit=False, version 29: OK"
     story = Story([Lane(host) for host in "0123"], [StoryEvent(Kind.MESSAGE, 0, 1, "1", label, "2")])
 
-    _, arrow, below = drawn(story, 80)
+    _, arrow = drawn(story, 110)
 
-    assert "│────────────────►│" in arrow
-    assert label in below
+    assert f"─ {label} ─" in arrow
+
+
+@pytest.mark.parametrize("width", range(80, 121, 5))
+def test_a_long_label_begins_on_its_arrow_and_leaves_a_shaft_on_both_sides(width):
+    label = "append 2 (of term 1), prev 1 (term 1), commit 1"
+    events = [StoryEvent(Kind.MESSAGE, 0, 1, sender, label, receiver) for sender, receiver in ("01", "21", "32")]
+
+    text = "\n".join(drawn(Story([Lane(host) for host in "0123"], events), width))
+
+    assert len(re.findall(r"│◄?─+ append 2[^│]* ─+►?│", text)) == 3
+
+
+def test_a_disconnected_lane_differs_from_a_connected_one_and_still_shows_the_role():
+    shapes = {"0": Shape.LEADER, "1": Shape.CANDIDATE}
+    events = [StoryEvent(Kind.ACTION, 0, 1, "2", "x", shapes=shapes, disconnected=tuple(cut)) for cut in ("", "012")]
+
+    _, *rows = drawn(Story([Lane(host) for host in "012"], events), 80)
+
+    assert len({sign for row in rows for sign in row.split()[1:4]}) == 6
 
 
 def test_the_least_important_of_seven_servers_share_a_lane_and_their_rows_name_them():
@@ -124,8 +141,8 @@ def test_without_unicode_the_lanes_stay_in_their_columns_and_keep_their_roles():
     plain = [codecs.encode(line, "ascii", "raftlab.similar").decode() for line in lines]
 
     assert [len(line) for line in plain] == [len(line) for line in lines]
-    assert {line[20] for line in plain[2:]} >= {"#", "|"}
-    assert plain[-1].endswith("[2] X yes, term 2 ->!")
+    assert {line[lines[2].index("┃")] for line in plain[2:]} >= {"#", "|"}
+    assert re.search(r"\[2\] X yes, term 2 -+>!$", plain[-1])
 
 
 def test_text_of_the_code_under_test_cannot_control_the_terminal():
