@@ -13,10 +13,18 @@ __all__ = ["Access", "Race", "distinct"]
 Function = tuple[str, str]
 
 
-def distinct(races: Iterable[Race]) -> list[Race]:
-    """Returns one race for each function that lacks a lock. That race also stands for the races in its callees."""
+def distinct(races: Iterable[Race], preferred: Race | None = None) -> list[Race]:
+    """Returns one race for each function that lacks a lock. That race also stands for the races in its callees.
+
+    If `preferred` is one of `races`, it stands for its group, and comes first.
+    """
     races = list(races)
     racing = {(access.file, access.function) for race in races for access in _unguarded(race)}
+    groups = sorted(_grouped(races, racing), key=lambda group: preferred not in group)
+    return [_summary(group, racing, preferred) for group in groups]
+
+
+def _grouped(races: list[Race], racing: set[Function]) -> list[list[Race]]:
     blamed_for: dict[Function, Function] = {}
     for access in (access for race in races for access in _unguarded(race) if access.callers):
         blamed_for.setdefault((access.file, access.function), _outermost(access, racing))
@@ -30,7 +38,7 @@ def distinct(races: Iterable[Race]) -> list[Race]:
         joined = [group for group in groups if group[0] & keys]
         groups = [group for group in groups if not group[0] & keys]
         groups.append((keys.union(*(g[0] for g in joined)), [n for g in joined for n in g[1]] + [number]))
-    return [_summary([races[n] for n in ns], racing) for ns in sorted(sorted(members) for _, members in groups)]
+    return [[races[n] for n in numbers] for numbers in sorted(sorted(members) for _, members in groups)]
 
 
 def _unguarded(race: Race) -> list[Access]:
@@ -43,12 +51,14 @@ def _outermost(access: Access, racing: set[Function]) -> Function:
     return [function for function in stack if function in racing][-1]
 
 
-def _summary(races: list[Race], racing: set[Function]) -> Race:
+def _summary(races: list[Race], racing: set[Function], preferred: Race | None) -> Race:
     """Picks the race that represents a group.
 
-    It prefers a race whose missing lock is known, and then a race in the function that should take the lock.
+    After `preferred`, it favours a race whose missing lock is known, and then one in the function that should take it.
     """
     called = {race.first.function for race in races if _outermost(race.first, racing)[1] != race.first.function}
     best = min(races, key=lambda r: (not r.guard, r.first.function in called, not r.second.locks, r.first.line))
+    if preferred is not None and preferred in races:
+        best = preferred
     seen = tuple(sighting for race in races for sighting in race.seen)
     return replace(best, seen=seen, others=tuple(sorted({race.variable for race in races} - {best.variable})))

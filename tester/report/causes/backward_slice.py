@@ -12,7 +12,7 @@ from __future__ import annotations
 
 import heapq
 from collections import Counter
-from collections.abc import Callable, Iterable, Iterator, Sequence
+from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
 from itertools import count, islice
 
 from tester.report.causes.code_facts import Code
@@ -30,7 +30,10 @@ _MOST_VISITS = 3
 
 
 def backward_slice(
-    graph: Dependencies, starts: Iterable[Sequence[Step]], is_suspect: Callable[[Step], bool]
+    graph: Dependencies,
+    starts: Iterable[Sequence[Step]],
+    is_suspect: Callable[[Step], bool],
+    ignored_edges: Collection[Edge] = (),
 ) -> dict[Step, float]:
     """Maps each step that the search reaches to its nearness, the highest first.
 
@@ -41,7 +44,7 @@ def backward_slice(
     nearness: dict[Step, float] = {}
     for steps in starts:
         lengths: dict[Step, int] = {}
-        for length, step in islice(_shortest_chains(graph, steps, is_suspect), _MOST_STEPS):
+        for length, step in islice(_shortest_chains(graph, steps, is_suspect, ignored_edges), _MOST_STEPS):
             lengths.setdefault(step, length)
         for step, length in lengths.items():
             nearness[step] = nearness.get(step, 0) + _DECAY**length
@@ -49,7 +52,7 @@ def backward_slice(
 
 
 def _shortest_chains(
-    graph: Dependencies, starts: Sequence[Step], is_suspect: Callable[[Step], bool]
+    graph: Dependencies, starts: Sequence[Step], is_suspect: Callable[[Step], bool], ignored_edges: Collection[Edge]
 ) -> Iterator[tuple[int, Step]]:
     """Yields (distance from `starts`, step), the nearest first, by Dijkstra's algorithm.
 
@@ -66,6 +69,8 @@ def _shortest_chains(
         visits[step.code] += 1
         yield length, step
         for edge, answers in graph.of(question).items():
+            if edge in ignored_edges:
+                continue
             for answer in answers:
                 if edge is not Edge.FIELD or not answer.step.is_of_a_first_start:
                     heapq.heappush(waiting, (length + _length(step, edge, answer.step), next(numbers), answer))

@@ -64,7 +64,12 @@ def with_code_of(risk: Verdict, verdict: Verdict, causes: Causes, trace: RunTrac
     chain, brief_chain = list(causes.chain), list(causes.brief_chain)
     chain[place:place] = (whole for whole, _ in new)
     brief_chain[place:place] = (brief._replace(is_failing=False) for _, brief in new)  # the run went on
-    return causes._replace(chain=chain, brief_chain=brief_chain, deciding={*causes.deciding, *earlier.deciding})
+    return causes._replace(
+        chain=chain,
+        brief_chain=brief_chain,
+        deciding={*causes.deciding, *earlier.deciding},
+        influences=[*causes.influences, *earlier.influences],
+    )
 
 
 def _has_the_same_subject(risk: Verdict, verdict: Verdict) -> bool:

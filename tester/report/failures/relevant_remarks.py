@@ -6,24 +6,25 @@ A student believes what stands next to the verdict, so a remark is printed only 
 
 from __future__ import annotations
 
-import re
 from collections.abc import Sequence
 from typing import NamedTuple
 
 from labrpc.base.code_rules import CALLS_RETURN
 from labrpc.base.verdict import RULES, Verdict
-from labrpc.wire.races import Access, Race
-from tester.report.causes.chain import Finding, Link
+from labrpc.wire.races import Race
+from tester.base.text import clauses
+from tester.judge.data_races import describe
+from tester.report.causes.chain import Finding
 from tester.report.causes.find_causes import Causes
 from tester.report.clues.breaches import can_explain
 from tester.report.clues.clue import Clue
+from tester.report.failures.deciding_race import deciding_race
 
 __all__ = ["Remarks", "relevant_remarks"]
 
 _MOST_FINDINGS = 2
 _MOST_EVENTS = 3
 """How many events of a finding or a clue the story tells. The most telling ones come first."""
-_ATTRIBUTE = re.compile(r"\.(\w+)")
 
 
 class Remarks(NamedTuple):
@@ -38,15 +39,26 @@ class Remarks(NamedTuple):
         named = [*(finding.events for finding in self.findings[:1]), *(clue.orders for clue in self.clues[:1])]
         return [event for events in named for event in events[:_MOST_EVENTS]]
 
+    def titled(self) -> list[tuple[str, str]]:
+        """Returns the title and the text of each remark. The best comes first."""
+        return [
+            *(("found", finding.text) for finding in self.findings if finding.is_cause),
+            *(("clue", clue.text) for clue in self.clues),
+            *(("found", finding.text) for finding in self.findings if not finding.is_cause),
+            *(("clue", describe(race)) for race in self.races),
+            *(("warning", _without_bookkeeping(warning)) for warning in self.warnings),
+        ]
+
 
 def relevant_remarks(verdict: Verdict, causes: Causes, races: Sequence[Race], warnings: Sequence[Verdict]) -> Remarks:
     """Returns the remarks on a failed run. In each list, the best comes first."""
     findings = _findings(causes, verdict)
     clues = _clues(causes)
     named = {verdict.place, *(clue.place for clue in clues)}.union(*(finding.places for finding in findings))
-    races = [race for race in races if _depends_on(causes, race)]
+    race = deciding_race(causes, races)
     warnings = [warning for warning in warnings if not (warning.place and warning.place in named)]
-    return Remarks(findings, clues, races[:1], _ranked(warnings, causes, verdict)[:1])
+    warnings = [warning for warning in warnings if not _repeats(warning, verdict)]
+    return Remarks(findings, clues, [race] if race else [], _ranked(warnings, causes, verdict)[:1])
 
 
 def _findings(causes: Causes, verdict: Verdict) -> list[Finding]:
@@ -62,42 +74,16 @@ def _clues(causes: Causes) -> Sequence[Clue]:
     return causes.clues[:1] if causes.chain else causes.clues
 
 
-def _depends_on(causes: Causes, race: Race) -> bool:
-    """Whether the failure depends on a variable of `race`.
-
-    That a shown call uses the variable is not enough, because nearly every call tests the server's role or term.
-    """
-    if causes.raised is not None:
-        deciding, others = causes.raised._replace(lines=causes.raised.lines[-1:]), []
-    elif causes.brief_chain:
-        deciding, *others = causes.brief_chain
-    else:
-        return False
-    # A call without an event, such as a loop that starts the senders, leaves the decision to those threads.
-    acting = [deciding, *(call for call in others if call.event)]
-    for access in _unlocked(race):
-        if access.writes and _uses(deciding, race):
-            return True
-        # A read without the lock can mislead only the call that reads.
-        if any(_makes(call, access, race) for call in acting):
-            return True
-    return False
+def _repeats(warning: Verdict, verdict: Verdict) -> bool:
+    """Whether both blame the same server for the same event, which has broken two rules at once."""
+    is_same_event = bool(warning.events) and warning.blamed_event == verdict.blamed_event
+    return is_same_event and warning.hosts[:1] == verdict.hosts[:1]
 
 
-def _unlocked(race: Race) -> list[Access]:
-    return [race.first] if race.second.locks else [race.first, race.second]
-
-
-def _makes(call: Link, access: Access, race: Race) -> bool:
-    """Whether `call` makes `access`, or a similar one. A race names only one of the lines that lack the same lock."""
-    if any(line.site == access.site for line in call.lines):
-        return True
-    return call.function.partition("(")[0] == access.function and _uses(call, race)
-
-
-def _uses(call: Link, race: Race) -> bool:
-    names = {variable.rpartition(".")[2] for variable in (race.variable, *race.others)}
-    return any(name in names for line in call.lines for name in _ATTRIBUTE.findall(line.text))
+def _without_bookkeeping(warning: Verdict) -> str:
+    """Leaves out when the tester noticed the problem, and what it costs. `pytest -v` has both."""
+    parts = (clause.strip().removesuffix(";") for clause in clauses(warning.text, 0))
+    return "; ".join(part for part in parts if not part.startswith(("detected at ", f"rule {warning.rule} ")))
 
 
 def _ranked(warnings: Sequence[Verdict], causes: Causes, verdict: Verdict) -> list[Verdict]:

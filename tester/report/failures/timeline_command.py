@@ -33,6 +33,7 @@ from tester.report.timeline.html_page import write_page
 from tester.report.timeline.pictures.choice import picture_of
 from tester.report.timeline.pictures.picture import Picture
 from tester.report.timeline.sequence_diagram import FAILURE, listing_lines
+from tester.report.timeline.short_names import ShortNames
 from tester.report.timeline.terminal_code import watch_lines
 
 __all__ = ["register", "show_timeline"]
@@ -85,7 +86,11 @@ def show_timeline(
         (err if html == STDOUT else out).print(Text(f"{name_of(html)} shows {found.title}"), soft_wrap=True)
         return
     view = _View(full, since or 0, until, hosts, is_whole_run)
-    _print_timeline(out, found, _diagram(found, trace, story, view, max(40, out.width)), picture)
+    width = max(40, out.width)
+    if view.is_whole_run and story.events and not view.hosts:
+        _print_story(out, found, story, picture, ShortNames(trace), width)
+    else:
+        _print_timeline(out, found.headline if found.failure else "", _listing(found, trace, view, width), picture)
 
 
 class _View(NamedTuple):
@@ -110,10 +115,7 @@ def _refuse_a_start_after_the_end(start: float | None, trace: RunTrace) -> None:
         raise UsageError(f"--from {start:g} is after the end of the run ({trace.end / 1e9:.6f} s)")
 
 
-def _diagram(found: KeptRun, trace: RunTrace, story: Story, view: _View, width: int) -> Iterable[Text]:
-    """Draws the failure's story, unless there is none or the user has chosen other events."""
-    if view.is_whole_run and story.events and not view.hosts:
-        return story_lines(story, width)
+def _listing(found: KeptRun, trace: RunTrace, view: _View, width: int) -> Iterable[Text]:
     verdict = found.failure.verdict if found.failure else None
     most = LAST_EVENTS if view.is_whole_run else None
     listing = listing_of(
@@ -122,9 +124,19 @@ def _diagram(found: KeptRun, trace: RunTrace, story: Story, view: _View, width: 
     return listing_lines(listing, width) if listing.events else [Text(_NOTHING, "dim")]
 
 
-def _print_timeline(out: Console, found: KeptRun, diagram: Iterable[Text], picture: Picture | None) -> None:
-    if found.failure is not None:
-        out.print(Text(found.headline, style=FAILURE), soft_wrap=not out.is_terminal)
+def _print_story(
+    out: Console, found: KeptRun, story: Story, picture: Picture | None, names: ShortNames, width: int
+) -> None:
+    headline = names.in_text(found.headline)
+    diagram = story_lines(names.in_story(story), width)
+    _print_timeline(out, headline, diagram, picture and names.in_picture(picture))
+    if names.legend:
+        _print_rows(out, [Text(), Text.assemble(("names  ", "dim"), names.legend)])
+
+
+def _print_timeline(out: Console, headline: str, diagram: Iterable[Text], picture: Picture | None) -> None:
+    if headline:
+        out.print(Text(headline, style=FAILURE), soft_wrap=not out.is_terminal)
     _print_rows(out, diagram)
     if picture is not None:
         _print_rows(out, [Text(), title_line(picture.title, picture.subtitle), *picture.lines])

@@ -2,7 +2,7 @@
 
     RunTrace --page_data--> JSON, deflated --> page/page.html with styles, scripts and the data in it --> one file
 
-A failure's page opens on its story, with the code of a call and the picture of state beside it.
+A failure's page opens on its story, with the picture of state below it and the code of a call beside it.
 
 The other view is a chart of the whole run, in which time runs from left to right. Each server has a lane with its role
 and term, and each clerk one with its operations. Messages are arrows, and faults are bands. Panels show the servers'
@@ -17,6 +17,8 @@ from pathlib import Path
 from types import MappingProxyType
 from typing import Any
 
+from msgspec.structs import replace
+
 from labrpc.analysis.recording.recording import Recording
 from labrpc.base.output_paths import write_output
 from labrpc.base.verdict import Verdict
@@ -28,6 +30,7 @@ from tester.judge.recoverable import OF_SAVES
 from tester.judge.trace.run_elements import RunTrace
 from tester.porcupine.linearization_info import LinearizationInfo
 from tester.porcupine.model import Model, NondeterministicModel
+from tester.report.causes.chain import Link
 from tester.report.timeline.page_calls import calls_html
 from tester.report.timeline.page_cause import NO_CAUSE, PageCause, cause_of
 from tester.report.timeline.page_code import code_of
@@ -35,6 +38,7 @@ from tester.report.timeline.page_data import data_of
 from tester.report.timeline.page_picture import picture_html
 from tester.report.timeline.page_story import story_html
 from tester.report.timeline.pictures.picture import Picture
+from tester.report.timeline.short_names import ShortNames
 
 __all__ = ["page_html", "timeline_parts", "write_page"]
 
@@ -90,9 +94,15 @@ def page_html(
             order in which they took effect, or the operation that has no place in any order.
         cause: the story, chain, findings, data races and clues.
         recording: the fields and lines of the code under test.
-        picture: is shown beside the story.
+        picture: is shown below the story.
         has_history_page: whether to link to a `history.html` in the same folder.
     """
+    names = ShortNames(trace)
+    verdict_text = names.in_text(verdict.text) if verdict else ""
+    cause = _with_named_remarks(cause, names)
+    story_view = _story_view(cause, picture, names)
+    if names.legend:  # the chart and its search have the ids themselves
+        facts = {**facts, "names": names.legend}
     verdict_at = None if verdict is None else min(time_of_failure(verdict) or trace.end, trace.end)
     named = frozenset(verdict.events if verdict else ())
     data = data_of(trace, verdict_at=verdict_at, named=named, operations_verdict=operations_verdict)
@@ -101,20 +111,28 @@ def page_html(
     data["disputed"] = verdict and {"index": verdict.index}
     body, css, js = timeline_parts(
         title,
-        _verdict_html(verdict) if verdict else "",
+        _verdict_html(verdict_text) if verdict else "",
         _history_remark(verdict, data["order"]),
-        cause.clues,
+        [clue for clue in cause.clues if ("clue", clue) != cause.best_remark],
         facts,
-        story=_story_view(cause, picture),
+        story=story_view,
         link=tag("a", "The clients' history", href="history.html") if has_history_page else "",
     )
     return chart_page(title, body, css=css, js=join([js, Markup("showRun(await pageData());")]), data=data)
 
 
-def _verdict_html(verdict: Verdict) -> Markup:
+def _with_named_remarks(cause: PageCause, names: ShortNames) -> PageCause:
+    if cause.best_remark is not None:
+        title, text = cause.best_remark
+        cause = replace(cause, best_remark=(title, names.in_text(text)))
+    findings = [finding._replace(text=names.in_text(finding.text)) for finding in cause.findings]
+    return replace(cause, findings=findings, clues=[names.in_text(clue) for clue in cause.clues])
+
+
+def _verdict_html(text: str) -> Markup:
     """Only the first clause is loud, as in the terminal. The others are its evidence."""
-    first = clauses(verdict.text, 0)[0]
-    evidence = verdict.text.removeprefix(first)
+    first = clauses(text, 0)[0]
+    evidence = text.removeprefix(first)
     return join([first, tag("span", evidence) if evidence else ""])
 
 
@@ -127,14 +145,22 @@ def _history_remark(verdict: Verdict | None, order: Mapping[str, Any] | None) ->
     return f"The clerks' history is not linearizable: {order['explanation']}"
 
 
-def _story_view(cause: PageCause, picture: Picture | None) -> Markup:
+def _story_view(cause: PageCause, picture: Picture | None, names: ShortNames) -> Markup:
     """Returns the first view, or nothing if it would have only code, which the chart's panels show too."""
-    story = story_html(cause.story) if cause.story else ""
-    drawn = picture_html(picture) if picture else ""
+    story = story_html(names.in_story(cause.story)) if cause.story else ""
+    drawn = picture_html(names.in_picture(picture)) if picture else ""
     if not story and not drawn:
         return Markup("")
-    beside = join([calls_html(cause), drawn])
-    return join([story, tag("div", beside, id="beside-story") if beside else ""])
+    calls = [names.in_call(call) for call in _calls_with_rows(cause)]
+    return join([tag("div", story, drawn, id="story-column"), calls_html(replace(cause, chain=calls))])
+
+
+def _calls_with_rows(cause: PageCause) -> Sequence[Link]:
+    """Leaves the further calls to the chart. In a failure that version 0.7.0 saved, no call has a row, and all stay."""
+    numbers = [event.call for event in cause.story.events if event.call] if cause.story else []
+    if not numbers:
+        return cause.chain
+    return [call for number, call in cause.numbered_chain() if number <= max(numbers)]
 
 
 def timeline_parts(

@@ -55,14 +55,26 @@ function noticeOf({ text, stops }, className) {
   return notice;
 }
 
+/** The remark that the terminal shows in the verdict's box. A finding or a race keeps its buttons. */
+function bestRemark(title, text) {
+  const remark = [...cause.findings, ...cause.races].find((notice) => notice.text === text) ?? { text, stops: [] };
+  const notice = noticeOf(remark, title);
+  notice.prepend(node("b", `${title}: `));
+  return notice;
+}
+
 function buildCause() {
   element("chain").replaceChildren(...cause.chain.map((link) => stopButton(link, node("b", link.number || "✗"),
     node("code", link.function), node("span", stopText({ ...link, at: null })))));
-  const races = cause.races.map((race) => noticeOf(race, "race"));
+  const [title, text] = cause.best_remark ?? [];
+  const isOther = (notice) => notice.text !== text;
+  element("best-remark").replaceChildren(...(text ? [bestRemark(title, text)] : []));
+  const findings = cause.findings.filter(isOther).map((found) => noticeOf(found, "finding"));
+  const races = cause.races.filter(isOther).map((race) => noticeOf(race, "race"));
   const folded = around("details", node("summary", `data races: ${races.length}`), ...races);
   element("races").replaceChildren(...(races.length ? [folded] : []));
-  element("findings").replaceChildren(...cause.findings.map((found) => noticeOf(found, "finding")));
-  element("notices").hidden = !element("notices").textContent;
+  element("findings").replaceChildren(...findings);
+  element("notices").hidden = !element("notices").textContent.trim();
 }
 
 function pressStop() {

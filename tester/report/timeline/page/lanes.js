@@ -86,7 +86,6 @@ function drawFaults(c, lane) {
     if (right < gutter || left > width) return;
     const wide = Math.max(right - left, start === end ? 2 : 1);
     if (whole) fillBox(c, colours["fault-fill"], left, top, wide, lane.height);
-    if (whole && wide > 3) hatch(c, left, top + 3 + ROLE, wide, lane.height - 3 - ROLE, colours["fault-fill"], 9);
     fillBox(c, colours.fault, left, server ? strip + FAULTS - 1.5 : top + lane.height - 3, wide, 2);
     setText(c, colours.fault, 10.5, 600);
     if (server && wide > 32 && lane.height >= TWO_ROWS) {

@@ -5,6 +5,7 @@ const hasStory = storyView.childElementCount > 0;
 const isStoryShown = () => !storyView.hidden;
 
 const numberedLinks = cause.chain.filter((link) => link.number);
+const linksBesideStory = numberedLinks.filter((link) => storyView.querySelector(`[data-number="${link.number}"]`));
 const linkNumbered = (number) => cause.chain.find((link) => link.number === Number(number));
 let chosenCall = 1; // the number of the call beside the story
 
@@ -22,7 +23,7 @@ function showStory() {
   if (!hasStory) return;
   hideTip();
   switchView(true);
-  if (chosenStop?.number) markCall(chosenStop.number);
+  if (linksBesideStory.includes(chosenStop)) markCall(chosenStop.number);
 }
 
 function showChart() {
@@ -64,7 +65,7 @@ function markCall(number) {
 /** Shows a link's code in whichever view is open. */
 function chooseLink(link) {
   if (!isStoryShown()) return void goToStop(link);
-  if (!link) return;
+  if (!linksBesideStory.includes(link)) return;
   chosenStop = link;
   markCall(link.number);
   scrollToRow(storyView.querySelector(`li[data-call="${link.number}"]`));
@@ -72,7 +73,7 @@ function chooseLink(link) {
 
 /** Goes to the next call (`by` 1) or the previous one (-1), wrapping around at the ends. */
 function walkCalls(by) {
-  if (isStoryShown()) chooseLink(numberedLinks.at((chosenCall - 1 + by) % numberedLinks.length));
+  if (isStoryShown()) chooseLink(linksBesideStory.at((chosenCall - 1 + by) % linksBesideStory.length));
   else walkChain(by);
 }
 

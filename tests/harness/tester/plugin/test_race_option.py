@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import pytest
 
+from labrpc.analysis.races.race import distinct
 from labrpc.errors import UsageError
 from tester.base.course_parts import use_course
 from tester.clusters.run import Options
@@ -52,7 +53,7 @@ def test_the_option_is_part_of_the_replay_command(run_pytest, racy):
 def test_a_failures_second_run_finds_the_race_unasked(racy):
     with execute(RunSpec("test_many_elections", 2, Options(solution=racy))) as made:
         second = second_run(made)
-    assert [race.guard for race in second.races] == ["Raft.mu"]
+    assert [race.guard for race in distinct(second.races)] == ["Raft.mu"]
     assert second.recorder is not None
 
 

@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-from types import SimpleNamespace
-
 import pytest
 
 from labrpc.base.code_rules import FIGURE_2, THREADS_SURVIVE
@@ -18,6 +16,7 @@ from tester.judge.trace.journal_reader import read
 from tester.judge.trace.snapshot_sources import SnapshotSource
 from tester.report.causes.chain import ChainLine, Link
 from tester.report.causes.find_causes import Causes
+from tester.report.causes.influence import Influence
 from tester.report.clues.breaches import can_explain
 from tester.report.clues.clue import Clue
 from tester.report.clues.refusing import conflict_kept
@@ -92,22 +91,28 @@ BEATS = Link("0", 0, "Raft.beat", 0, "", (ChainLine("raft/raft.py:10", "while se
         ("state", Access("raft/raft.py", 30, "Raft.kill", True), False),
         ("log", Access("raft/raft.py", 30, "Raft.apply", False), False),
         ("log", Access("raft/raft.py", 30, "Raft.start", True), True),
-        ("log", Access("raft/raft.py", 19, "Raft.send", False), True),
+        ("log", Access("raft/raft.py", 20, "Raft.send", False), True),
     ],
     ids=["a guard elsewhere", "a write of another variable", "a read elsewhere", "a write elsewhere", "its own read"],
 )
-def test_a_race_is_a_clue_only_if_the_failure_depends_on_its_variable(causes, variable, unlocked, is_clue):
-    race = Race(f"Raft.{variable}", unlocked, Access("raft/raft.py", 40, "Raft.follow", True, ("Raft.mu",)))
-    report = SimpleNamespace(verdict=THREADS_SURVIVE.broken("", "0"), causes=causes, races=[race], last_warnings=[])
-    assert bool(relevant_remarks(report.verdict, report.causes, report.races, ()).races) == is_clue
+def test_a_race_is_a_clue_only_if_the_failure_depends_directly_on_its_access(causes, variable, unlocked, is_clue):
+    race = Race(f"Raft.{variable}", unlocked, Access("raft/raft.py", 40, "Raft.follow", True, ("Raft.mu",)), host="0")
+
+    def is_a_clue_if_it_depends_on(host, site):
+        dependent = causes._replace(influences=[Influence(host, frozenset({site}))])
+        return bool(relevant_remarks(THREADS_SURVIVE.broken("", "0"), dependent, [race], ()).races)
+
+    assert is_a_clue_if_it_depends_on("0", unlocked.site) == is_clue
+    assert not is_a_clue_if_it_depends_on("1", unlocked.site)
+    assert not is_a_clue_if_it_depends_on("0", race.second.site)
 
 
 @pytest.mark.parametrize("event", [0, 7])
 def test_a_read_without_the_lock_in_a_later_call_is_a_clue_if_that_call_has_acted(event):
-    race = Race(
-        "Raft.state", Access("raft/raft.py", 10, "Raft.beat", False), Access("raft/raft.py", 40, "", True, ("mu",))
-    )
-    causes = Causes(brief_chain=[SENDS, BEATS._replace(event=event)])
+    unlocked = Access("raft/raft.py", 10, "Raft.beat", False)
+    race = Race("Raft.state", unlocked, Access("raft/raft.py", 40, "", True, ("mu",)), host="0")
+    influences = [Influence("0", frozenset({unlocked.site}))]
+    causes = Causes(brief_chain=[SENDS, BEATS._replace(event=event)], influences=influences)
     assert bool(relevant_remarks(ONE_VOTE.broken("", "0"), causes, [race], ()).races) == bool(event)
 
 

@@ -23,6 +23,7 @@ from tester.judge.linearizability import LINEARIZABLE
 from tester.judge.progress import LEADER_IN_TIME
 from tester.report.causes.chain import ChainLine, Finding, Link
 from tester.report.causes.find_causes import Causes
+from tester.report.causes.influence import Influence
 from tester.report.clues.clue import Clue
 from tester.report.failures.evidence import Evidence
 from tester.report.failures.log_lines import ESCAPES
@@ -139,7 +140,8 @@ def test_a_race_is_a_clue_only_if_its_line_is_shown_or_writes_what_is_shown(repo
         Access("raft/raft.py", 7, "Raft.f", True, ("Raft.mu",)),
     )
     link = LINK._replace(lines=(LINE._replace(text=f"if self.{used}:"),))
-    short, whole = texts(replace(report, races=[Race("Raft.role", unlocked, locked)]), chain=[link])
+    report = replace(report, races=[Race("Raft.role", unlocked, locked, host="2")])
+    short, whole = texts(report, chain=[link], influences=[Influence("2", frozenset({unlocked.site}))])
     assert ("data race" in short, "data race" in whole) == (is_shown, True)
 
 
@@ -163,6 +165,18 @@ def test_one_warning_is_shown_about_a_relevant_field_or_else_about_the_verdicts_
     short, whole = texts(report, chain=[LINK], variables=variables)
     assert (re.findall("warning: (.*?) *│", short), whole.count("warning: ")) == ([shown], 4)
     assert all(warning.text in report_page(report) for warning in warnings)
+
+
+@pytest.mark.parametrize(("events_earlier", "shown"), [(1, ["it is late; hurry"]), (0, [])])
+def test_the_box_omits_a_warnings_points_and_a_warning_about_the_verdicts_own_event(report, events_earlier, shown):
+    text = f"it is late; hurry; detected at 0.5 s; rule {FIGURE_2.name} costs points from part 2C on"
+    warning = FIGURE_2.broken(text, "2", events=[report.verdict.blamed_event - events_earlier])
+
+    short, whole = texts(replace(report, warnings=[text], last_warnings=[warning]))
+
+    assert re.findall("warning: (.*?) *│", short) == shown
+    assert ("1 warning: add -v" in short) == (not shown)
+    assert text in whole
 
 
 def test_the_warnings_of_an_earlier_cluster_name_it_and_are_not_in_the_short_report():

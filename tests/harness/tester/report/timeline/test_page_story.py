@@ -165,6 +165,27 @@ def test_the_clues_of_the_terminals_box_stand_below_the_verdict(show, tmp_path):
     assert is_in_view(page, "#clues p")
 
 
+@pytest.mark.slow
+def test_a_race_that_is_the_terminals_best_clue_is_not_folded_away(show, tmp_path):
+    with failure_of(plant_mutant("vote-without-lock", tmp_path / "code"), *CATCHES["vote-without-lock"]) as failure:
+        report = replace(failure.report, remarks=failure.report.remarks._replace(clues=[], findings=[]))
+    page = show(report_page(report))
+
+    title, text = report.remarks.titled()[0]
+    assert text.startswith("data race")
+    assert page.locator("#best-remark").text_content().startswith(f"{title}: {text}")
+    assert is_in_view(page, "#best-remark b")
+    assert page.locator("#outcome").text_content().count(text) == 1
+
+
+def test_a_call_without_a_row_is_only_in_the_chart(show):
+    page = show(html_of(chain=[*CHAIN, CHAIN[1]]))
+    assert (page.locator("#call-choices button").count(), page.locator("#chain button").count()) == (2, 3)
+    for key, number in (("3", 1), ("k", 2)):
+        page.keyboard.press(key)
+        assert shown_calls(page) == [number]
+
+
 def test_no_label_of_a_crowded_story_covers_another_and_the_failure_is_in_view(show):
     page = show(html_of(crowded_story()))
 

@@ -65,7 +65,7 @@ def test_the_first_view_on_a_laptop_has_the_story_and_the_whole_picture(mutant, 
 
     assert picture.locator("pre").inner_text().split() == drawn(report).split()
     assert picture.evaluate("(it) => it.scrollHeight <= it.clientHeight && it.scrollWidth <= it.clientWidth")
-    assert page.locator("#story").bounding_box()["height"] > 340
+    assert page.locator("#diagram").evaluate("(it) => it.scrollHeight <= it.clientHeight")
     assert page.locator("a[href='history.html']").count() == (folder / "history.html").exists()
     assert not page.locator("#events").is_visible()
     page.locator("html[data-ready]").wait_for()

@@ -81,10 +81,12 @@ class ShortNames:
         return self._name_by_id.setdefault(whole_id, f"<{ascii_uppercase[letter]}{turn or ''}>")
 
     def _whole_id(self, match: re.Match[str]) -> str | None:
-        """Returns None if `match` is no id of this run, or if it abbreviates several."""
+        """Returns None if `match` is no id of this run, or if it may abbreviate several."""
         head, tail = match["head"], match["tail"]
         if head is None:
             return match[0] if match[0] in self._ids_of_calls or match[0] in self._all_ids else None
+        if not self._trace.is_whole:
+            return None
         fitting_ids = [each for each in self._all_ids if each.startswith(head) and each.endswith(tail)]
         return fitting_ids[0] if len(fitting_ids) == 1 else None
 

@@ -1,0 +1,48 @@
+"""Chooses the data race that is a clue to a failure."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Sequence
+
+from labrpc.wire.races import Access, Race
+from tester.report.causes.chain import Link
+from tester.report.causes.find_causes import Causes
+from tester.report.causes.influence import Influence
+
+__all__ = ["deciding_race"]
+
+_NAME = re.compile(r"\w+")
+
+
+def deciding_race(causes: Causes, races: Sequence[Race]) -> Race | None:
+    """Returns the race with the unlocked access on which the failure depends most directly, if it depends on any."""
+    if causes.raised is not None:
+        calls = [causes.raised._replace(lines=causes.raised.lines[-1:])]
+    else:
+        # A later call without an event, such as a loop that starts the senders, leaves the decision to those threads.
+        calls = [*causes.brief_chain[:1], *(call for call in causes.brief_chain[1:] if call.event)]
+    for statement in causes.influences:
+        for race in races:
+            if any(_is_near(access, race, statement, calls) for access in _unlocked_accesses(race, statement)):
+                return race
+    return None
+
+
+def _unlocked_accesses(race: Race, statement: Influence) -> list[Access]:
+    """Returns the accesses of `race` that `statement` makes without the lock."""
+    accesses = [race.first] if race.second.locks else [race.first, race.second]
+    return [access for access in accesses if race.host == statement.host and access.site in statement.sites]
+
+
+def _is_near(access: Access, race: Race, statement: Influence, calls: Sequence[Link]) -> bool:
+    """Whether one of `calls` makes `access`, or uses what it writes.
+
+    A more remote dependence means little, because nearly everything goes back to some test of the server's role.
+    """
+    lines = [line for call in calls if call.host == race.host for line in call.lines]
+    sites = statement.sites | {f"{caller.file}:{caller.line}" for caller in access.callers}
+    if any(line.site in sites for line in lines):
+        return True
+    field = race.variable.rpartition(".")[2].partition("[")[0]
+    return access.writes and any(field in _NAME.findall(line.text) for line in lines)
