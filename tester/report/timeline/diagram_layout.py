@@ -105,6 +105,10 @@ class Layout:
             for column in self.columns
         ]
 
+    def is_disconnected(self, row: Row, place: int) -> bool:
+        """Whether all hosts of a column are disconnected in `row`."""
+        return all(host in row.event.disconnected for host in self.columns[place].hosts)
+
     def label(self, row: Row) -> str:
         """Returns all that a row says. It names the hosts that the columns do not identify."""
         needs_names = row.event.kind == Kind.FAULT or (bool(row.targets) and not self.is_arrow(row))
@@ -134,7 +138,8 @@ class Layout:
     def _add(self, row: Row, event: StoryEvent) -> bool:
         if not event.target:
             row.hosts.append(event.host)
-            row.event = replace(row.event, shapes=event.shapes)  # if two servers crash, both lanes end here
+            # If two servers crash, both lanes end here.
+            row.event = replace(row.event, shapes=event.shapes, disconnected=event.disconnected)
             return True
         is_broadcast = row.hosts == [event.host] and not self._is_shared(event.host)
         if is_broadcast and event.target not in row.targets:
