@@ -19,6 +19,7 @@ import half_a_transfer
 import layers
 import moving_shard
 import one_request
+import one_rpc
 import overwritten_entry
 import preemption
 import raft_log
@@ -27,7 +28,6 @@ import rival_controllers
 import split_vote
 import two_attempts
 import two_histories
-import unanswered_calls
 
 __all__ = ["FIGURES", "made_files"]
 
@@ -43,6 +43,7 @@ FIGURES = (
     layers,
     moving_shard,
     one_request,
+    one_rpc,
     overwritten_entry,
     preemption,
     raft_log,
@@ -51,7 +52,6 @@ FIGURES = (
     split_vote,
     two_attempts,
     two_histories,
-    unanswered_calls,
 )
 
 

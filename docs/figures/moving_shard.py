@@ -31,7 +31,7 @@ def draw() -> Drawing:
         Remark("The copy is already made, so this write would be lost."),
         run.request("k0 → 2", "KV.install", "install shard 1", shard=1),
         run.request("k0 → 1", "KV.delete", "delete shard 1", shard=1),
-        Remark("The controller announces the new owner, and the clerk tries again."),
+        Remark("The controller publishes the new owner, and the clerk tries again."),
         run.request("c0 → 2", "KV.put", "put k = 'b'", key="k", value="b", version=1),
         run.reply("2 → c0", "OK", err="OK"),
         Holdings({"2": ["serves", "k: 'b'"]}),

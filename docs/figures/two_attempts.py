@@ -23,6 +23,8 @@ def _steps(cluster: MapReduceCluster) -> None:
 def draw() -> Drawing:
     run = play_on(MapReduceCluster, _steps, inputs={"song.txt": "row row your boat"}, reduces=1)
     rows = [
+        run.request("w0 → coordinator", "Coordinator.ask", "a task, please"),
+        run.reply("coordinator → w0", "map task 0", kind="MAP", number=0),
         run.request("w0 → coordinator", "Coordinator.report", "task done", kind="MAP", number=0),
         run.request("w0 → coordinator", "Coordinator.ask", "a task, please"),
         run.reply("coordinator → w0", "reduce task 0", kind="REDUCE", number=0),

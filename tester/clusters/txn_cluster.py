@@ -95,27 +95,28 @@ class _TxnClerks(Clerks):
             return
         trace = self.story().trace
         if anomaly := self._refutation(transaction_model(late=None)):
-            raise self._about_the_read(anomaly).verdict(trace, rule=SERIALIZABLE).error(NotLinearizable)
+            raise self._with_suspects(anomaly).verdict(trace, rule=SERIALIZABLE).error(NotLinearizable)
         verdict = found.verdict(trace, rule=JUSTIFIED_CONFLICT)
         self.coordinator.rule_broken(replace(verdict, text=f"a commit was aborted without a reason: {found.why}"))
 
-    def _about_the_read(self, refutation: Refutation) -> Refutation:
-        """If one operation has read a wrong version, blames that one. The checker may begin with a correct one."""
+    def _with_suspects(self, refutation: Refutation) -> Refutation:
+        """Blames the operation that has read a wrong version first. The checker may begin with a correct one."""
         history = self.checked_history
         anomaly = analyse(history, late=None)
         if not isinstance(anomaly, Anomaly):
             return refutation
         operations = [history[index] for index in anomaly.operations]
-        if anomaly.name == "dirty read":
-            return refutation._replace(culprit=operations[-1])
-        if anomaly.edges.count("rw") != 1:
-            return refutation
         # In a cycle, the operation after the outdated reader is the one that replaced the version.
-        start = anomaly.edges.index("rw")
-        cycle = [*operations[start:], *operations[:start]]
-        if anomaly.name == "read skew" and [operation.input.op for operation in cycle] == ["get", "commit", "get"]:
-            return refutation._replace(culprit=cycle[0], why=_read_skew_text(*cycle))
-        return refutation._replace(culprit=cycle[0])
+        if "rw" in anomaly.edges:
+            start = anomaly.edges.index("rw")
+            operations = [*operations[start:], *operations[:start]]
+        elif anomaly.name == "dirty read":
+            operations.reverse()
+        # A commit's result may be the wrong one instead, as when it says STALE although it has taken effect.
+        rivals = [each for each in operations[1:] if each.input.op != "get" and each.return_time is not None]
+        if anomaly.name == "read skew" and [each.input.op for each in operations] == ["get", "commit", "get"]:
+            return refutation._replace(culprit=operations[0], why=_read_skew_text(*operations))
+        return refutation._replace(culprit=operations[0], rivals=rivals)
 
 
 def _read_skew_text(late_get: Operation, commit: Operation, early_get: Operation) -> str:

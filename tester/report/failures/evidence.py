@@ -19,6 +19,7 @@ from labrpc.errors import CodeFault
 from labrpc.wire.journal import Journal
 from tester.clusters.run import Run
 from tester.engine.interrupts import TookTooLong
+from tester.judge.linearizability import rival_events
 from tester.judge.trace.journal_reader import read
 from tester.judge.trace.run_elements import RunTrace
 from tester.report.failures.shortened_journal import shortened
@@ -78,6 +79,8 @@ class Evidence:
     def _renumbered(self, verdict: Verdict) -> Verdict:
         facts = {name: value for name, value in verdict.facts.items() if name != "event"}
         facts.update(("event", event) for event in self.as_kept((verdict.blamed_event,)) if "event" in verdict.facts)
+        if rivals := rival_events(verdict):
+            facts["rivals"] = " ".join(map(str, self.as_kept(tuple(rivals))))
         return replace(verdict, events=self.as_kept(verdict.events), facts=facts)
 
     def as_kept(self, events: tuple[int, ...]) -> tuple[int, ...]:
