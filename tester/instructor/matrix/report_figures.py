@@ -28,7 +28,7 @@ from tester.report.failures.report_sections import height
 
 __all__ = ["COLUMNS", "FaultyLines", "ReportFigures", "ReportSummary", "faulty_lines", "figures_of", "printed_report"]
 
-COLUMNS = 110
+COLUMNS = 100
 
 _SITE = re.compile(r'([\w/.-]+\.py)(?::|", line )(\d+)')
 _IN_THE_MARGIN = re.compile(r" {0,6}(\d+) ")

@@ -109,17 +109,31 @@ def _move_in(row: _Row) -> tuple[str, int, int] | None:
 def _move_row(rows: Sequence[_Row], subject: Subject) -> StoryEvent:
     steps = [row.exchange for row in rows if row.exchange]
     shard, number = steps[0].asked["shard"], steps[0].asked["number"]
-    of_the_move = [each for each in subject.case.exchanges if each.move and each.move[2:] == (shard, number)]
-    accepted = [each for each in of_the_move if each.err == "OK"]
-    phrases = list(dict.fromkeys(map(_outcome, steps)))
-    if steps[-1] is of_the_move[-1] or steps[-1] in accepted[-1:]:
-        phrases += (f"not {done}" for kind, done in DONE.items() if all(each.name != kind for each in accepted))
-    first, call = rows[0].event, max(row.event.call for row in rows)
-    own = [each for each in of_the_move if each.sender == first.host]
-    sources = [f"from group {each.group}" for each in own if each.name != INSTALL][:1]
-    targets = [f"to {'' if sources else 'group '}{each.group}" for each in own if each.name == INSTALL][:1]
-    text = f"shard {shard} {' '.join([*sources, *targets])}, config {number}: {', '.join(phrases)}"
-    return StoryEvent(Kind.ACTION, first.at, first.order, first.host, text, call=call)
+    all_steps = [each for each in subject.case.exchanges if each.move and each.move[2:] == (shard, number)]
+    outcomes = [*dict.fromkeys(map(_outcome, steps)), *_missing_steps(steps[-1], all_steps)]
+    first_event = rows[0].event
+    route = _route([step for step in all_steps if step.sender == first_event.host])
+    text = f"shard {shard} {route}, config {number}: {', '.join(outcomes)}"
+    call = max(row.event.call for row in rows)
+    return StoryEvent(Kind.ACTION, first_event.at, first_event.order, first_event.host, text, call=call)
+
+
+def _missing_steps(last_told: Exchange, all_steps: Sequence[Exchange]) -> list[str]:
+    """If the move got no further than `last_told`, names the steps that no group has accepted."""
+    accepted_steps = [step for step in all_steps if step.err == "OK"]
+    if last_told is not all_steps[-1] and last_told not in accepted_steps[-1:]:
+        return []
+    accepted_kinds = {step.name for step in accepted_steps}
+    return [f"not {done}" for kind, done in DONE.items() if kind not in accepted_kinds]
+
+
+def _route(steps: Sequence[Exchange]) -> str:
+    """Returns a text such as "from group 1 to 2". It names only the groups that were sent one of `steps`."""
+    source = next((step.group for step in steps if step.name != INSTALL), "")
+    target = next((step.group for step in steps if step.name == INSTALL), "")
+    if source and target:
+        return f"from group {source} to {target}"
+    return f"from group {source}" if source else f"to group {target}"
 
 
 def _outcome(step: Exchange) -> str:

@@ -118,7 +118,7 @@ class Transaction(Subject):
 
     def table(self) -> Table | None:
         reads = {call.args[0]: call for call in reversed(self.case.calls) if call.name == "get" and call.end}
-        rows = []
+        rows: list[tuple[str, ...]] = []
         marked_row = None
         for commit in sorted(self._commits, key=lambda call: call.order):
             expected, writes = commit.args
