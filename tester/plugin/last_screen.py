@@ -63,8 +63,17 @@ class Opening(NamedTuple):
         story = parts.rendered(parts.story())
         if failing_line is not None:
             return cls(boxes, story, raised=parts.rendered(_raised_lines(failing_line, parts.width)))
-        calls = [call._replace(lines=call.lines[-1:]) for call in report.causes.brief_chain[:1]]
-        return cls(boxes, story, statement=parts.rendered(code_lines(calls, parts.width, colour=colour)))
+        return cls(boxes, story, statement=parts.rendered(_marked_statement(parts, colour)))
+
+
+def _marked_statement(parts: Sections, colour: bool) -> Iterator[Text]:
+    """Yields the first call's heading and its marked statement, or else its last one."""
+    marked_sites = parts.report.story.marked_sites
+    for call in map(parts.names.in_call, parts.report.causes.brief_chain[:1]):
+        place = call.place_of(marked_sites.get(1, ""))
+        line = call.lines[-1 if place is None else place]
+        lone_line = line._replace(text=line.text.lstrip(), gap="")
+        yield from code_lines([call._replace(lines=(lone_line,))], parts.width, marked_sites, colour=colour)
 
 
 def _with_less_evidence(report: Report) -> Iterator[Report]:

@@ -41,11 +41,13 @@ class Seen(Struct, gc=False):
 
     Attributes:
         value: a number, a bool or None is stored unchanged, other data as text, and non-data (such as a lock) as "".
+        operand: which operand of the statement's condition, or which argument, has this value; 0 if it is neither.
     """
 
     key: str
     label: str
     value: float | str | None
+    operand: int
 
 
 class Yielded(NamedTuple):

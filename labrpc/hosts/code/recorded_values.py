@@ -6,8 +6,9 @@
     count = len(items)          -->   __saw__(count, site, "count") after the statement
     return reply                -->   return __saw__(reply, site, RESULT)
 
-For an operand or a function's argument, `__saw__` gets True as a fourth argument. If such a value is an object, only
-its class is recorded, which is cheap. `__saw__` returns its first argument and is not a preemption point.
+As a fourth argument, `__saw__` gets the number of an operand or of a function's argument, counted from 1, and 0 for any
+other value. If an operand or an argument is an object, only its class is recorded, which is cheap. `__saw__` returns
+its first argument and is not a preemption point.
 
 This pass runs after the passes that report statements and accesses, so that they do not see its calls. It finds the
 original expressions by their positions in the source.
@@ -21,7 +22,7 @@ from collections.abc import Iterable, Iterator
 from labrpc.hosts.code.instrument import call_node, makes_output
 from labrpc.hosts.code.recorded_lines import ENTER, key_of
 
-__all__ = ["DECISION", "RESULT", "label_of", "record_values"]
+__all__ = ["DECISION", "RESULT", "condition_of", "label_of", "operands_of", "record_values"]
 
 DECISION, RESULT = "<decision>", "<result>"
 """Labels for `__saw__`: a branch or loop iteration begins; a value is returned."""
@@ -49,6 +50,18 @@ def label_of(expression: ast.expr, neighbours: Iterable[ast.expr] = ()) -> str:
     return text if is_ambiguous else label
 
 
+def condition_of(statement: ast.stmt) -> ast.expr | None:
+    """Returns the test of `statement`, or the comparison or logical expression that it assigns or returns."""
+    value = getattr(statement, "value", None)
+    return getattr(statement, "test", value if isinstance(value, _CONDITIONS) else None)
+
+
+def operands_of(statement: ast.stmt) -> list[ast.expr]:
+    """Returns the parts of the statement's condition whose values are recorded, from left to right."""
+    condition = condition_of(statement)
+    return [] if condition is None else list(_operands(condition))
+
+
 def _text_of(expression: ast.expr) -> str:
     named = expression.target if isinstance(expression, ast.NamedExpr) else expression
     if isinstance(named, ast.Call) and len(ast.unparse(named)) > 32:
@@ -59,13 +72,13 @@ def _text_of(expression: ast.expr) -> str:
 class _Values(ast.NodeTransformer):
     def __init__(self, original: ast.Module, file: str) -> None:
         self._file = file
-        self._labels: dict[_Place, tuple[ast.stmt, str, bool]] = {}
-        """(statement, label, whether it is an operand) for each expression to record, by source position."""
+        self._labels: dict[_Place, tuple[ast.stmt, str, int]] = {}
+        """(statement, label, number of the operand) for each expression to record, by source position."""
         self._statements: dict[tuple[_Place, type], ast.stmt] = {}
         for statement in _statements_in_functions(original, is_inside=False):
             self._statements[_place(statement), type(statement)] = statement
-            for node, label, is_operand in _recorded(statement):
-                self._labels[_place(node)] = statement, label, is_operand
+            for node, label, operand in _recorded(statement):
+                self._labels[_place(node)] = statement, label, operand
 
     def visit(self, node: ast.AST) -> ast.AST | list[ast.stmt]:
         if isinstance(node, ast.expr):
@@ -104,19 +117,22 @@ class _Values(ast.NodeTransformer):
             case ast.Try([ast.Expr(ast.Call(ast.Name("__ran__"), [ast.Constant(mark)])), *_] as body) if mark == ENTER:
                 names = [node.arg for node in ast.iter_child_nodes(function.args) if isinstance(node, ast.arg)]
                 names = [name for name in names if name not in ("self", "cls")]
-                body[1:1] = (self._mark(function, ast.Name(name, ast.Load()), name, True) for name in names)
+                body[1:1] = (
+                    self._mark(function, ast.Name(name, ast.Load()), name, number)
+                    for number, name in enumerate(names, 1)
+                )
 
     def _variables(self, statement: ast.stmt, target: ast.expr) -> Iterator[ast.stmt]:
         for node in target.elts if isinstance(target, ast.Tuple) else [target]:
             if isinstance(node, ast.Name) and node.id != "_":
                 yield self._mark(statement, ast.Name(node.id, ast.Load()), node.id)
 
-    def _mark(self, statement: ast.stmt, value: ast.expr, label: str, is_operand: bool = False) -> ast.stmt:
-        return ast.copy_location(ast.Expr(self._saw(statement, value, statement, label, is_operand)), statement)
+    def _mark(self, statement: ast.stmt, value: ast.expr, label: str, operand: int = 0) -> ast.stmt:
+        return ast.copy_location(ast.Expr(self._saw(statement, value, statement, label, operand)), statement)
 
-    def _saw(self, at: ast.AST, value: ast.expr, statement: ast.stmt, label: str, is_operand: bool) -> ast.expr:
+    def _saw(self, at: ast.AST, value: ast.expr, statement: ast.stmt, label: str, operand: int) -> ast.expr:
         site = ast.Constant(key_of(self._file, statement))
-        return call_node("__saw__", at, value, site, ast.Constant(label), ast.Constant(is_operand))
+        return call_node("__saw__", at, value, site, ast.Constant(label), ast.Constant(operand))
 
 
 def _place(node: ast.expr | ast.stmt) -> _Place:
@@ -136,18 +152,16 @@ def _statements_in_functions(node: ast.AST, *, is_inside: bool) -> Iterator[ast.
         )
 
 
-def _recorded(statement: ast.stmt) -> Iterator[tuple[ast.expr, str, bool]]:
-    """Yields (expression, label, is an operand) for each expression in `statement` whose value is to be recorded."""
-    value = getattr(statement, "value", None)
-    condition = getattr(statement, "test", value if isinstance(value, _CONDITIONS) else None)
-    operands = [] if condition is None else list(_operands(condition))
+def _recorded(statement: ast.stmt) -> Iterator[tuple[ast.expr, str, int]]:
+    """Yields (expression, label, number of the operand) for each expression in `statement` that is to be recorded."""
+    operands = operands_of(statement)
     neighbours = [*operands, *getattr(statement, "targets", ())]
-    yield from ((operand, label_of(operand, neighbours), True) for operand in operands)
+    yield from ((operand, label_of(operand, neighbours), number) for number, operand in enumerate(operands, 1))
     match statement:
         case ast.Return(ast.expr() as result) if not isinstance(result, ast.Constant):
-            yield result, RESULT, False
+            yield result, RESULT, 0
         case ast.Assign([ast.Attribute() | ast.Subscript() as target], result) if not isinstance(result, ast.Constant):
-            yield result, label_of(target, operands), False
+            yield result, label_of(target, operands), 0
 
 
 def _operands(node: ast.expr) -> Iterator[ast.expr]:

@@ -123,6 +123,11 @@ class Code:
     def compares(self) -> bool:
         return any(isinstance(node, ast.Compare | ast.BoolOp) for node in self.nodes)
 
+    @property
+    def tests_a_type(self) -> bool:
+        """Whether the statement only asks which kind of object it has."""
+        return bool(self.calls) and self.calls.keys() <= {"isinstance", "hasattr"} and not self.compares
+
     @cached_property
     def computes(self) -> bool:
         """Whether the statement computes something, rather than only passing values on."""

@@ -68,7 +68,7 @@ def with_code_of(risk: Verdict, verdict: Verdict, causes: Causes, trace: RunTrac
     place = 0 if _has_the_same_subject(risk, verdict) else len(causes.brief_chain)
     chain, brief_chain = list(causes.chain), list(causes.brief_chain)
     chain[place:place] = (whole for whole, _ in new)
-    brief_chain[place:place] = (brief._replace(is_failing=False) for _, brief in new)  # the run went on
+    brief_chain[place:place] = (brief._replace(failing_site="") for _, brief in new)  # the run went on
     return causes._replace(
         chain=chain,
         brief_chain=brief_chain,

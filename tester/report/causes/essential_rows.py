@@ -11,6 +11,7 @@ import ast
 from collections.abc import Collection
 
 from labrpc.base.verdict import RULES, Verdict
+from labrpc.hosts.code.recorded_values import DECISION
 from tester.judge.recoverable import OF_SAVES
 from tester.judge.trace.run_elements import RunTrace
 from tester.report.causes.code_facts import Code, CodeFacts, uses_of
@@ -53,15 +54,21 @@ class EssentialRows:
         self._is_about_saves = blames_a_save or verdict.breaks(*OF_SAVES)
         self._keeps_saves = has_restarts or self._is_about_saves
 
-    def of(self, call: Call) -> Call:
-        """Returns `call` with only its essential rows. At least one row stays, and so do the callers of each row."""
+    def of(self, call: Call, event_site: str) -> Call:
+        """Returns `call` with only its essential rows, and with the row at `event_site`.
+
+        At least one row stays, and so do the callers of each row.
+        """
         steps = [row.step for row in call.rows]
         kept = [step for step in steps if step.code in self._named or self._is_essential(step, steps)] or [call.step]
+        kept += (step for step in steps if step.code.site == event_site)
         needed = {caller for step in kept for caller in step.callers()}
         rows = [row for row in call.rows if row.step in needed]
         return call._replace(rows=rows or call.rows[-1:])
 
     def _is_essential(self, step: Step, shown: list[Step]) -> bool:
+        if step.code.tests_a_type and not step.values.get(DECISION, True):  # one of a handler's kinds of request
+            return False
         if _ends_a_shown_branch(step, shown) or (self._is_about_saves and step.saves and _is_between(step, shown)):
             return True
         # It is a way out of the loop in which a thread waits.

@@ -153,6 +153,7 @@ class Leads:
         """
         writers = writers_for(self._graph, users, self._points.is_suspect)
         writers = list(filterfalse(_builds_another_server, writers))
+        writers = [writer for writer in writers if not self._points.is_of_an_unrelated_election(writer.step)]
         excerpts = [Excerpt(lead.steps[0]) for lead in known]
         own = [writer.step for writer in writers if any(excerpt.admits(writer.step) for excerpt in excerpts)]
         ran = _statements_of(known)

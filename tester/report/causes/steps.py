@@ -24,13 +24,14 @@ from labrpc.hosts.code.recorded_lines import ENTER, LEAVE
 from labrpc.hosts.code.recorded_values import DECISION
 from tester.report.causes.code_facts import Code, CodeFacts
 
-__all__ = ["ANY_ITEM", "Frame", "Step", "Steps", "Values"]
+__all__ = ["ANY_ITEM", "Frame", "Step", "Steps", "Value", "Values"]
 
 ANY_ITEM = "<any item>"
 _LONGEST_REACTION = 200
 _METHOD_OF_A_LOCK = re.compile(r"\w*(Lock|Mutex)\.\w+")
 
-Values = dict[str, float | str | None]
+Value = float | str | None
+Values = dict[str, Value]
 """Values that were recorded during a run, each under the label by which a report shows it, such as "voted_for"."""
 
 
@@ -69,6 +70,7 @@ class Frame:
                 self.turns.setdefault(code, {})[seen.label] = seen.value
         elif code in self.latest:
             self.latest[code].values.setdefault(seen.label, seen.value)
+            self.latest[code].readings.append(seen)
 
 
 class Step:
@@ -80,17 +82,19 @@ class Step:
         number: the step's index in `frame.steps`.
         entries: the trail positions at which the step read, changed or received something.
         values: the values that the step read or computed, including the outcome of its condition.
+        readings: the same values in their order. In `found = found or more`, one label has two of them.
         turns: maps each enclosing loop to the dict that `Frame.turns` held for it when the step ran. Two steps are in
             the same iteration if they have the same dict object.
     """
 
-    __slots__ = ("callees", "code", "entries", "frame", "number", "of", "position", "turns", "values")
+    __slots__ = ("callees", "code", "entries", "frame", "number", "of", "position", "readings", "turns", "values")
 
     def __init__(self, of: Steps, code: Code, frame: Frame, position: int) -> None:
         self.of, self.code, self.frame, self.position, self.number = of, code, frame, position, len(frame.steps)
         self.entries: list[int] = []
         self.callees: list[Frame] = []
         self.values: Values = {}
+        self.readings: list[Seen] = []
         if code.tests_each_turn:
             frame.turns[code] = {}
         self.turns = {loop: frame.turns.setdefault(loop, {}) for loop in code.loops}

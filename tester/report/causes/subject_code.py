@@ -176,5 +176,4 @@ def _makes_a_value(step: Step) -> bool:
 
 def _dispatches(step: Step) -> bool:
     """Whether the statement only asks which kind of request it has."""
-    is_a_type_test = bool(step.code.calls) and step.code.calls.keys() <= {"isinstance", "hasattr"}
-    return isinstance(step.code.node, ast.Match) or (is_a_type_test and not step.code.compares)
+    return isinstance(step.code.node, ast.Match) or step.code.tests_a_type

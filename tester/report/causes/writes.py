@@ -16,7 +16,7 @@ from tester.report.causes.steps import Step
 from tester.report.state.server_states import ServerStates
 from tester.report.state.write_times import is_change_of
 
-__all__ = ["role_written_at", "writes_of"]
+__all__ = ["role_write_of", "writes_of"]
 
 _LONGEST = 44
 _UNREADABLE = re.compile(r"…|\d{10}|bytes>")
@@ -48,16 +48,20 @@ def _drawn_otherwise(call: Call, recording: Recording, *, has_a_log_write: bool)
     variables = [Variable.ROLE, Variable.TERM, Variable.LOG]
     if has_a_log_write:
         variables.append(Variable.SNAPSHOT)
-    if role_written_at(call, recording) and not call.anchor.changes:  # every new term changes the vote
+    if role_write_of(call, recording) and not call.anchor.changes:  # every new term changes the vote
         variables.append(Variable.VOTE)
     return variables
 
 
-def role_written_at(call: Call, recording: Recording) -> int:
-    """Returns when a row of `call` last changed the server's role or term, or 0."""
-    changes = (change for _, change in _changes_of(call))
-    times = (change.origin.at for change in changes if is_change_of(change, recording, Variable.ROLE, Variable.TERM))
-    return max(times, default=0)
+def role_write_of(call: Call, recording: Recording) -> Write | None:
+    """Returns the last change of the server's role or term by a row of `call`. That of the role wins a tie."""
+    writes = [
+        Write(change.origin.at, step.code.site, "")
+        for variable in (Variable.ROLE, Variable.TERM)
+        for step, change in _changes_of(call)
+        if is_change_of(change, recording, variable)
+    ]
+    return max(writes, key=lambda write: write.at, default=None)
 
 
 def _changes_of(call: Call) -> Iterator[tuple[Step, Change]]:

@@ -1,70 +1,142 @@
-"""Draws the calls that led to a failure. Each has the number that its event has in the sequence diagram.
+"""Draws the calls that led to a failure. Each has the number that its row has in the sequence diagram.
 
-[1] server 1: append_entries() answers server 0  raft/raft.py:165
-    174 if args.prev_log_index >= len(self.log):
-        └ false: args.prev_log_index=0, len(log)=3
+    [2] server 1: append_entries() answers server 0  raft/raft.py:195; as in [1] up to line 203
+        204 if prev > self.last():                  true: 4 > 0
+      ► 205   return Reply(self.term, False)        term=1, success=False
+
+`►` marks the statement that made the call's row. Values that do not fit beside their statement stand below it.
 """
 
 from __future__ import annotations
 
 import functools
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
+from itertools import takewhile
+from typing import NamedTuple
 
+from rich.cells import cell_len
 from rich.console import Console
 from rich.syntax import Syntax
 from rich.text import Text
 
 from labrpc.virtual.untrusted_child import harmless
 from tester.report.causes.chain import ChainLine, Link
+from tester.report.timeline.diagram_layout import MARK
 from tester.report.timeline.sequence_diagram import CAUSE
 
 __all__ = ["code_lines"]
 
 _MARGIN = 8
 """The width of the column of line numbers."""
+_GAP = 2
+"""The least distance between a statement and its values."""
 _LONGEST = 1000
 
 
-def code_lines(chain: Sequence[Link], width: int, *, colour: bool = False) -> Iterator[Text]:
-    """Yields the lines that show `chain`, with a blank line between two calls. Long lines are wrapped, not cut."""
-    console = Console(width=width)
+class _Repetition(NamedTuple):
+    """The first `length` lines of a call went as those of the call with the number `original`."""
+
+    length: int = 0
+    original: int = 0
+
+
+def code_lines(
+    chain: Sequence[Link], width: int, marked_sites: Mapping[int, str], *, colour: bool = False
+) -> Iterator[Text]:
+    """Yields the lines that show `chain`, with a blank line between two calls. Long lines are wrapped, not cut.
+
+    Args:
+        marked_sites: for the number of a call, the `file:line` of its marked statement.
+    """
+    layout = _Layout([line for link in chain for line in link.lines], width, colour)
     for number, link in enumerate(chain, 1):
         if number > 1:
             yield Text()
+        marked_place = link.place_of(marked_sites.get(number, ""))
+        # The marked statement stays, and so does the last one.
+        foldable_lines = link.lines[: -1 if marked_place is None else marked_place]
+        repetition = _repetition(foldable_lines, chain[: number - 1])
+        yield from layout.heading(number, link, repetition)
         file = _file_of(link.site or link.lines[0].site)
-        yield from _heading(number, link, console)
-        for line in link.lines:
+        for place, line in enumerate(link.lines[repetition.length :], repetition.length):
             if line.gap:
                 yield Text(f"{'…':>{_MARGIN - 1}} {line.gap}", "dim")
             if _file_of(line.site) != file:
                 file = _file_of(line.site)
                 yield Text(f"{'':{_MARGIN}}{_safe(file)}", "dim")
-            yield from _statement(line, console, colour)
+            yield from layout.statement(line, is_marked=place == marked_place)
 
 
-def _heading(number: int, link: Link, console: Console) -> Iterator[Text]:
-    site = _safe(link.site or link.lines[0].site)
-    heading = Text.assemble((_safe(link.heading), "bold"), (f"  {site}", "dim"))
-    yield from _hanging(Text(f"[{number}] ", CAUSE), heading, console)
+def _repetition(lines: Sequence[ChainLine], earlier_calls: Sequence[Link]) -> _Repetition:
+    """Finds the earlier call that begins with the most of `lines`."""
+    longest = _Repetition()
+    for number, call in enumerate(earlier_calls, 1):
+        length = len(list(takewhile(_went_alike, zip(lines, call.lines, strict=False))))
+        if length > longest.length:
+            longest = _Repetition(length, number)
+    return longest
 
 
-def _statement(line: ChainLine, console: Console, colour: bool) -> Iterator[Text]:
-    code = _safe(line.text).lstrip()
-    # Deep calls must leave room for the code.
-    indent = " " * min(len(line.text) - len(line.text.lstrip()), console.width // 4)
-    margin = Text(f"{line.site.rpartition(':')[2]:>{_MARGIN - 1}} {indent}", "dim")
-    yield from _hanging(margin, _highlighted(code) if colour else Text(code), console, further=4)
-    if outcome := _outcome(line):
-        yield from _hanging(Text(f"{'':{_MARGIN}}{indent}└ ", "dim"), Text(outcome, "dim"), console)
+def _went_alike(pair: tuple[ChainLine, ChainLine]) -> bool:
+    """Whether two lines are the same statement, and it has taken the same branch or else has the same values."""
+    line, other = pair
+    if line.site != other.site or line.gap:
+        return False
+    return line.outcome == other.outcome or (line.decision is not None and line.decision == other.decision)
 
 
-def _hanging(first: Text, text: Text, console: Console, further: int = 0) -> Iterator[Text]:
-    """Wraps `text`. Its first line follows `first`, and the others are indented `further` columns more."""
-    room = console.width - first.cell_len
-    parts = [text] if text.cell_len <= room else text.wrap(console, room - further)
-    for number, part in enumerate(parts):
-        part.rstrip()
-        yield Text.assemble(" " * (first.cell_len + further) if number else first, part)
+class _Layout:
+    """Lays out the statements of one report, whose `lines` share a column for their values."""
+
+    def __init__(self, lines: Sequence[ChainLine], width: int, colour: bool) -> None:
+        self._console, self._colour = Console(width=width), colour
+        # One long statement must not move all values out of reach of the eye, or off the line.
+        ends = (self._end_of(line) + _GAP for line in lines if line.outcome)
+        self._column = max((end for end in ends if end <= width * 2 // 3), default=0)
+
+    def heading(self, number: int, link: Link, repetition: _Repetition) -> Iterator[Text]:
+        place = _safe(link.site or link.lines[0].site)
+        if repetition.length:
+            place += f"; as in [{repetition.original}] up to line {_number_of(link.lines[repetition.length - 1])}"
+        heading = Text.assemble((_safe(link.heading), "bold"), (f"  {place}", "dim"))
+        yield from self._hanging(Text(f"[{number}] ", CAUSE), heading)
+
+    def statement(self, line: ChainLine, *, is_marked: bool) -> Iterator[Text]:
+        indent = self._indent_of(line)
+        number = f"{MARK} {_number_of(line)}" if is_marked else _number_of(line)
+        margin = Text(f"{number:>{_MARGIN - 1}} {indent}", CAUSE if is_marked else "dim")
+        source = _safe(line.text).lstrip()
+        code = _highlighted(source) if self._colour else Text(source)
+        if is_marked:
+            code.stylize("bold")
+        *first_parts, last_part = self._hanging(margin, code, further=4)
+        yield from first_parts
+
+        values = Text(_safe(line.outcome), "cyan" if is_marked else "dim")
+        # Long values begin left of the column, rather than taking a line of their own.
+        start = max(last_part.cell_len + _GAP, min(self._column, self._console.width - values.cell_len))
+        if not values:
+            yield last_part
+        elif start + values.cell_len <= self._console.width:
+            yield Text.assemble(last_part, " " * (start - last_part.cell_len), values)
+        else:
+            yield last_part
+            yield from self._hanging(Text(f"{'':{_MARGIN}}{indent}└ ", "dim"), values)
+
+    def _indent_of(self, line: ChainLine) -> str:
+        """Deep calls must leave room for the code."""
+        return " " * min(len(line.text) - len(line.text.lstrip()), self._console.width // 4)
+
+    def _end_of(self, line: ChainLine) -> int:
+        return _MARGIN + len(self._indent_of(line)) + cell_len(_safe(line.text).lstrip())
+
+    def _hanging(self, first: Text, text: Text, further: int = 0) -> Iterator[Text]:
+        """Wraps `text`. Its first line follows `first`, and the others are indented `further` columns more."""
+        room = self._console.width - first.cell_len
+        parts = [text] if text.cell_len <= room else text.wrap(self._console, room - further)
+        for number, part in enumerate(parts):
+            part.rstrip()
+            yield Text.assemble(" " * (first.cell_len + further) if number else first, part)
 
 
 @functools.cache
@@ -80,11 +152,8 @@ def _highlighted(code: str) -> Text:
     return text
 
 
-def _outcome(line: ChainLine) -> str:
-    """Returns the line's values, or "" if they would only repeat the statement, as for `self.voted_for = None`."""
-    name, _, value = line.outcome.rpartition("=")
-    assigns_it = f"{name} = " in line.text and line.text.endswith((f" {value}", f".{value}"))
-    return "" if assigns_it or line.text.endswith(line.outcome) else _safe(line.outcome)
+def _number_of(line: ChainLine) -> str:
+    return line.site.rpartition(":")[2]
 
 
 def _file_of(site: str) -> str:

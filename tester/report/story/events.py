@@ -56,6 +56,7 @@ class StoryEvent(Struct, omit_defaults=True):
         is_failure: whether this is the event at which the test failed.
         shapes: the shapes of the lanes after the event. A lane that is missing is plain.
         disconnected: the hosts of the story that are disconnected after the event.
+        is_marked: whether this is the write that a call's marked statement has made, and another row has the number.
     """
 
     kind: Kind
@@ -68,6 +69,7 @@ class StoryEvent(Struct, omit_defaults=True):
     is_failure: bool = False
     shapes: dict[str, Shape] = {}
     disconnected: tuple[str, ...] = ()
+    is_marked: bool = False
 
     @property
     def hosts(self) -> tuple[str, ...]:
@@ -96,12 +98,14 @@ class Story(Struct, frozen=True):
         lanes: the most important host comes first. If there is not enough room, the last hosts share a lane.
         scenario: what the test was doing, such as "the test delivers old requests again", or "".
         has_guessed_roles: is true of the stories that version 0.8.0 has saved, which lack this field.
+        marked_sites: for the number of a call, the `file:line` of the statement that made one of the call's events.
     """
 
     lanes: list[Lane] = []
     events: list[StoryEvent] = []
     scenario: str = ""
     has_guessed_roles: bool = True
+    marked_sites: dict[int, str] = {}
 
 
 _RANKS = {Kind.LATE: 0, Kind.ROLE: 1, Kind.CHANGE: 3, Kind.REPEAT: 4}

@@ -13,6 +13,8 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Sequence
 
+from msgspec.structs import replace
+
 from labrpc.base import code_rules
 from labrpc.base.host_names import is_clerk
 from labrpc.base.verdict import ASSERTION, ERROR, RULES, Verdict
@@ -75,7 +77,7 @@ def story_of(
     if subject is not None:
         add_subject(draft, subject, causes.effects)
     add_earlier_events(draft, is_above_raft=is_of_a_service, is_stuck=_is_stuck(verdict))
-    add_shown_calls(draft, causes.brief_chain, causes.deciding)
+    marked_sites = add_shown_calls(draft, causes)
     if _is_stuck(verdict):
         add_futile_attempts(draft, is_above_raft=is_of_a_service)
     if all(event.is_failure for event in draft.events):
@@ -86,11 +88,13 @@ def story_of(
     if subject is not None and is_concise:
         move_overtaken_arrows(draft)
         events = concise_events(draft.events, subject)
-        return with_group_lanes(LaneStates(trace).story(_by_importance(events, suspects), events, scenario))
-    add_roles(draft, suspects)
-    move_overtaken_arrows(draft)
-    events = [*draft.events, *folds(draft)]
-    return LaneStates(trace).story(_by_importance(events, suspects), events, scenario)
+        story = with_group_lanes(LaneStates(trace).story(_by_importance(events, suspects), events, scenario))
+    else:
+        add_roles(draft, suspects)
+        move_overtaken_arrows(draft)
+        events = [*draft.events, *folds(draft)]
+        story = LaneStates(trace).story(_by_importance(events, suspects), events, scenario)
+    return replace(story, marked_sites=marked_sites)
 
 
 def _last_event(trace: RunTrace, verdict: Verdict) -> int:

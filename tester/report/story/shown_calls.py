@@ -1,16 +1,18 @@
 """Ties the calls of a report's code section to the story: adds the message that each handles, and what it changes.
 
-A call gives its number to one of its events, and no event has two numbers. A later call that has neither handled nor
-changed anything gets no event, because the reader would learn nothing from it.
+A call gives its number to one of its events, and no event has two numbers. If a statement of the call has made one of
+those events, the code section marks that statement.
 """
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterator, Sequence
+from collections.abc import Collection, Iterator
+from typing import NamedTuple
 
 from labrpc.base.host_names import is_clerk
 from tester.judge.trace.run_elements import Message, Note
 from tester.report.causes.chain import Link
+from tester.report.causes.find_causes import Causes
 from tester.report.story.draft import Draft
 from tester.report.story.events import Kind, StoryEvent
 from tester.report.story.labels import Detail, label
@@ -19,41 +21,68 @@ from tester.report.story.wording import LATE_NS
 __all__ = ["add_shown_calls"]
 
 
-def add_shown_calls(draft: Draft, links: Sequence[Link], deciding: Collection[str]) -> None:
-    """Adds the events of `links`, which are numbered from 1. `deciding` are the sites of the failure's decision."""
-    for number, link in enumerate(links, 1):
-        free = [event for event in _events_of(draft, link, deciding) if not event.call]
-        free = free or [event for event in _change_of_role(draft, link) if not event.call]
+class _Row(NamedTuple):
+    """An event of a call. `site` is the statement that made it, or "" if the call only handles it."""
+
+    event: StoryEvent
+    site: str = ""
+
+
+def add_shown_calls(draft: Draft, causes: Causes) -> dict[int, str]:
+    """Adds the events of the default report's calls, which are numbered from 1. Returns `Story.marked_sites`."""
+    marked_sites = {}
+    for number, link in enumerate(causes.brief_chain, 1):
+        rows = [row for row in _rows_of(draft, link, causes) if not row.event.call]
+        if not any(row.site for row in rows):
+            rows += (row for row in _change_of_role(draft, link) if not row.event.call)
         _add_passed_on_snapshot(draft, link)
-        if free:
-            free[0].call = number
-        elif number == 1:
-            draft.note(Kind.ACTION, link.at, link.host, f"runs {link.name}()").call = number
+        numbered_event = rows[0].event if rows else _run_of(draft, link)
+        numbered_event.call = number
+        if marked_row := _row_to_mark(rows, link):
+            marked_sites[number] = marked_row.site
+            marked_row.event.is_marked = marked_row.event.kind == Kind.CHANGE and not marked_row.event.call
+    return marked_sites
 
 
-def _events_of(draft: Draft, link: Link, deciding: Collection[str]) -> Iterator[StoryEvent]:
+def _run_of(draft: Draft, link: Link) -> StoryEvent:
+    """Adds a row for a call that has no event of its own. Two such calls may run in the same instant."""
+    event = draft.note(Kind.ACTION, link.at, link.host, f"runs {link.name}()")
+    while event.call:
+        event = draft.note(Kind.ACTION, link.at, link.host, f"{event.text} again")
+    return event
+
+
+def _row_to_mark(rows: list[_Row], link: Link) -> _Row | None:
+    """Prefers the row with the call's number. A write says more than the answer that follows it."""
+    shown_rows = [row for row in rows if link.place_of(row.site) is not None]
+    return max(shown_rows, key=lambda row: (bool(row.event.call), row.event.kind == Kind.CHANGE), default=None)
+
+
+def _rows_of(draft: Draft, link: Link, causes: Causes) -> Iterator[_Row]:
     """Adds the events of one call. Yields them in the order in which they should get its number."""
-    if link.is_failing:
-        yield from (event for event in draft.events if event.is_failure and event.host == link.host)
+    if link.failing_site:
+        failures = (event for event in draft.events if event.is_failure and event.host == link.host)
+        yield from (_Row(event, link.failing_site) for event in failures)
     if results := _result_of_the_answer(draft, link):
-        yield from results
+        yield from (_Row(event, link.event_site) for event in results)
         return
-    yield from _changes_of_the_subject(draft, link)
+    subject_changes = _changes_of_the_subject(draft, link, causes.effects)
+    yield from (_Row(event, causes.effects[link.event].origin.stack[0]) for event in subject_changes)
     made = _made(draft, link)
     if made is not None and made.is_failure:
-        yield made
+        yield _Row(made, link.event_site)
     if made is None or not draft.is_concise:  # there the last reply that a client got is often about something else
-        yield from _handled(draft, link)
+        yield from map(_Row, _handled(draft, link))
     if made is not None:
-        yield made
-    if made is None or not (draft.is_concise or _changes_of_the_subject(draft, link)):
-        yield from _change(draft, link, deciding, has_failed=made is not None and made.is_failure)
+        yield _Row(made, link.event_site)
+    if made is None or not (draft.is_concise or subject_changes):
+        yield from _change(draft, link, causes.deciding, has_failed=made is not None and made.is_failure)
 
 
-def _changes_of_the_subject(draft: Draft, link: Link) -> list[StoryEvent]:
+def _changes_of_the_subject(draft: Draft, link: Link, effects: Collection[int]) -> list[StoryEvent]:
     """Returns the row for what the call has changed while it answered a request about the subject."""
     rows = (event for event in draft.events if event.kind == Kind.CHANGE)
-    return [row for row in rows if (row.host, row.order) == (link.host, link.event)]
+    return [row for row in rows if (row.host, row.order) == (link.host, link.event) and link.event in effects]
 
 
 def _result_of_the_answer(draft: Draft, link: Link) -> list[StoryEvent]:
@@ -113,16 +142,17 @@ def _snapshot_indices(draft: Draft, link: Link) -> Iterator[int]:
             yield from (new.log.first - 1, new.log.first)  # some logs keep the snapshot's last entry
 
 
-def _change_of_role(draft: Draft, link: Link) -> list[StoryEvent]:
+def _change_of_role(draft: Draft, link: Link) -> list[_Row]:
     """Adds the change of role or term that the call has made. The state may be complete some lines later."""
-    if not (link.role_written_at and draft.states.has_roles):
+    write = link.role_write
+    if write is None or not draft.states.has_roles:
         return []
-    period = range(link.role_written_at, min(link.role_written_at + LATE_NS, draft.end) + 1)
+    period = range(write.at, min(write.at + LATE_NS, draft.end) + 1)
     changes = [change for change in draft.role_changes if change.host == link.host and change.at in period]
-    return [draft.add(change.event()) for change in changes[:1]]
+    return [_Row(draft.add(change.event()), write.site) for change in changes[:1]]
 
 
-def _change(draft: Draft, link: Link, deciding: Collection[str], *, has_failed: bool) -> list[StoryEvent]:
+def _change(draft: Draft, link: Link, deciding: Collection[str], *, has_failed: bool) -> list[_Row]:
     """Adds the most telling write in the shown lines: one of the decision, or else the last.
 
     If the call has made the failing event, that event says what the call did, and only a decision adds to it. A write
@@ -133,4 +163,4 @@ def _change(draft: Draft, link: Link, deciding: Collection[str], *, has_failed: 
     shown = [write for write in link.changes if write.site in sites and min(write.at, draft.trace.end) <= end]
     decided = [write for write in shown if write.site in deciding]
     writes = decided if decided or has_failed else shown
-    return [draft.note(Kind.CHANGE, write.at, link.host, write.text) for write in writes[-1:]]
+    return [_Row(draft.note(Kind.CHANGE, write.at, link.host, write.text), write.site) for write in writes[-1:]]

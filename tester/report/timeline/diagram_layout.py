@@ -17,9 +17,11 @@ from labrpc.virtual.untrusted_child import harmless
 from tester.base.text import shortened
 from tester.report.story.events import ARROWS, Kind, Lane, Shape, Story, StoryEvent
 
-__all__ = ["FAILED", "Column", "Layout", "Row"]
+__all__ = ["FAILED", "MARK", "Column", "Layout", "Row"]
 
 FAILED = "✗"
+MARK = "►"
+"""Stands before the statement that made a row, and before that row if it is a write without a number."""
 
 _TOGETHER_NS = 30_000_000
 _LOOK_BACK = 6
@@ -56,7 +58,9 @@ class Row:
 
     @property
     def marks(self) -> str:
-        """The number of the row's call and the sign of the failure, each followed by a space."""
+        """The number of the row's call or its mark, and the sign of the failure, each followed by a space."""
+        if self.event.is_marked and not self.event.call:
+            return f"{MARK} "
         marks = [f"[{self.event.call}] " if self.event.call else "", f"{FAILED} " if self.event.is_failure else ""]
         return "".join(marks)
 

@@ -8,6 +8,7 @@ from collections.abc import Iterator
 
 from tester.base.pages.markup import Markup, join, tag
 from tester.report.causes.chain import ChainLine, Link
+from tester.report.timeline.diagram_layout import MARK
 from tester.report.timeline.page_cause import PageCause
 
 __all__ = ["calls_html"]
@@ -26,10 +27,11 @@ def calls_html(cause: PageCause) -> Markup:
     if not cause.chain:
         return Markup("")
     numbered = cause.numbered_chain()
-    traceback = [_call(number, link) for number, link in numbered if not number]
+    marked_sites = cause.story.marked_sites if cause.story else {}
+    traceback = [_call(number, link, "") for number, link in numbered if not number]
     calls = [(number, link) for number, link in numbered if number]
     choices = tag("p", *(_choice(*call) for call in calls), id="call-choices") if len(calls) > 1 else ""
-    articles = join(_call(*call) for call in calls)
+    articles = join(_call(number, link, marked_sites.get(number, "")) for number, link in calls)
     return tag("section", *traceback, choices, articles, id="calls", tabindex=0, aria_label="The code of the calls")
 
 
@@ -37,13 +39,14 @@ def _choice(number: int, link: Link) -> Markup:
     return tag("button", tag("b", f"[{number}]"), f" {link.name}", type="button", title=link.heading, data_call=number)
 
 
-def _call(number: int, link: Link) -> Markup:
+def _call(number: int, link: Link, marked_site: str) -> Markup:
     """Returns one call. The traceback has the number 0."""
     site = _site_of(number, link)
     place = tag("button", site, type="button", title="show this call in the chart, with all fields", data_link=number)
     mark = tag("b", f"[{number}]", class_="cause") if number else tag("b", "✗", class_="failure")
     heading = tag("h2", mark, f" {link.heading} ", place)
-    return tag("article", heading, tag("ol", *_lines(link, _file_of(site))), data_number=number, hidden=number > 1)
+    lines = tag("ol", *_lines(link, _file_of(site), marked_site))
+    return tag("article", heading, lines, data_number=number, hidden=number > 1)
 
 
 def _site_of(number: int, link: Link) -> str:
@@ -53,22 +56,25 @@ def _site_of(number: int, link: Link) -> str:
     return link.lines[0].site if number else link.lines[-1].site
 
 
-def _lines(link: Link, file: str) -> Iterator[Markup]:
+def _lines(link: Link, file: str, marked_site: str) -> Iterator[Markup]:
     """Yields the statements of `link`, whose heading names `file`, and names each other file that it enters."""
-    for line in link.lines:
+    marked_place = link.place_of(marked_site)
+    for place, line in enumerate(link.lines):
         if line.gap:
-            yield tag("li", tag("span", f"… {line.gap}", class_="values"))
+            yield tag("li", tag("span", f"… {line.gap}", class_="remark"))
         if _file_of(line.site) != file:
             file = _file_of(line.site)
-            yield tag("li", tag("span", file, class_="values"))
-        yield _statement(line)
+            yield tag("li", tag("span", file, class_="remark"))
+        yield _statement(line, is_marked=place == marked_place)
 
 
-def _statement(line: ChainLine) -> Markup:
+def _statement(line: ChainLine, *, is_marked: bool) -> Markup:
     code = line.text.lstrip()
     indent = f"--indent: {len(line.text) - len(code)}"
     values = tag("span", line.outcome, class_="values") if line.outcome else ""
-    return tag("li", tag("b", line.site.rpartition(":")[2]), tag("code", *_highlighted(code)), values, style=indent)
+    number = tag("b", f"{MARK} " if is_marked else "", line.site.rpartition(":")[2])
+    statement = tag("div", tag("code", *_highlighted(code)), values)
+    return tag("li", number, statement, style=indent, class_="marked" if is_marked else None)
 
 
 def _highlighted(code: str) -> Iterator[str]:

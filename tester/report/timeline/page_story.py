@@ -75,7 +75,7 @@ def _row(layout: Layout, row: Row) -> Markup:
 def _emphasis(event: StoryEvent) -> str:
     if event.is_failure:
         return "failure"
-    if event.call:
+    if event.call or event.is_marked:
         return "cause"
     if event.kind == Kind.ROLE:
         return event.shapes.get(event.host, Shape.PLAIN)

@@ -95,7 +95,7 @@ def listing_lines(story: Story, width: int) -> Iterator[Text]:
 def _style_of(event: StoryEvent) -> str:
     if event.is_failure:
         return FAILURE
-    if event.call:
+    if event.call or event.is_marked:
         return CAUSE
     if event.kind == Kind.ROLE:
         return _role_style(event.shapes.get(event.host, Shape.PLAIN))

@@ -5,6 +5,7 @@ from __future__ import annotations
 from labrpc.wire.journal import Booted, Controlled, Delivered, Returned
 from tester.judge.trace.source_lines import SourceLines
 from tester.report.causes.chain import Link
+from tester.report.story.events import Kind
 from tests.harness.audit.checks import Audit, Check
 from tests.harness.audit.failures import Failure
 
@@ -18,6 +19,30 @@ def examine(failure: Failure, audit: Audit) -> None:
             audit.add(Check.RESTART_OF_A_CALL, _has_restarted(failure, link), heading)
         else:
             audit.add(Check.EVENT_OF_A_CALL, _is_inside(failure, link), heading)
+    _examine_marks(failure, audit)
+
+
+def _examine_marks(failure: Failure, audit: Audit) -> None:
+    story = failure.report.story
+    for number, link in enumerate(failure.report.causes.brief_chain if story.events else (), 1):
+        audit.add(Check.CALL_HAS_A_ROW, [row.call for row in story.events].count(number) == 1, link.heading)
+        if site := story.marked_sites.get(number):
+            audit.add(Check.MARKED_STATEMENT, _has_made_a_row(failure, link, site), f"{site} in {link.heading}")
+
+
+def _has_made_a_row(failure: Failure, link: Link, site: str) -> bool:
+    recording, report = failure.evidence.recording, failure.report
+    sites = {f"{site.rpartition(':')[0]}:{line}" for line in SourceLines(recording.sources).line_numbers(site)}
+    if report.verdict.place in sites:
+        return True
+    origin = recording.origins.get(link.event)
+    # A result leaves the host after its call has returned, so no statement is on the stack any more.
+    if origin is not None and origin.host == link.host and (sites & {*origin.stack} or not origin.stack):
+        return True
+    rows = [row for row in report.story.events if row.host == link.host and row.kind in (Kind.CHANGE, Kind.ROLE)]
+    last_row_at = max((row.at for row in rows), default=-1)
+    writes = (change.origin for change in recording.changes if change.origin.host == link.host)
+    return any(sites & {*write.stack[:1]} and min(write.at, report.trace.end) <= last_row_at for write in writes)
 
 
 def _has_arrived(failure: Failure, link: Link) -> bool:

@@ -103,6 +103,11 @@ def _verdict(text: str) -> Change:
     return lambda report: dataclasses.replace(report, verdict=replace(report.verdict, text=text))
 
 
+def _mark_the_first_lines(report: Report) -> Report:
+    marked_sites = {number: link.lines[0].site for number, link in enumerate(report.causes.brief_chain, 1)}
+    return dataclasses.replace(report, story=replace(report.story, marked_sites=marked_sites))
+
+
 def _log_row(host: str, text: str) -> Change:
     """Appends a row about the log of `host` to the story."""
 
@@ -152,6 +157,8 @@ CASES = [
     Case(Check.THREAD_WAS_HELD, _row(Kind.FAULT, at=1), _HELD_READER),
     Case(Check.CHANGE_WAS_RECORDED, _row(Kind.CHANGE, text="commit_index = 999"), _WRONG_ENTRY),
     Case(Check.CALL_OF_AN_EVENT, _row(Kind.REPEAT, call=1), _NO_LEADER),
+    Case(Check.CALL_HAS_A_ROW, _row(Kind.SENT, call=0)),
+    Case(Check.MARKED_STATEMENT, _mark_the_first_lines),
     Case(Check.FOLD_IS_TRUE, _row(Kind.FOLD, text="99.0 s later"), _WRONG_ENTRY),
     Case(Check.FOLD_IS_TRUE, _texts(" heartbeats", "0 heartbeats"), _WRONG_ENTRY),
     Case(Check.REPEAT_IS_TRUE, _row(Kind.REPEAT, text="no server asks for votes"), _NO_LEADER),

@@ -84,14 +84,14 @@ def test_a_restart_and_an_election_number_their_own_rows(tmp_path):
 def test_a_field_and_a_variable_of_one_name_both_have_their_value(tmp_path):
     first = of_mutant("actor-answers-before-the-save", tmp_path).causes.chain[0]
 
-    assert "true: term=1, self.term=0" in [line.outcome for line in first.lines]
+    assert "true: 1 > 0" in [line.outcome for line in first.lines]
 
 
 def test_a_long_wait_between_two_lines_has_a_sign(tmp_path):
     causes = of_mutant("sender-counts-an-old-reply", tmp_path).causes
 
     assert [line.text.strip() for line in causes.brief_chain[0].lines if line.gap] == ["if reply is None:"]
-    assert "… 0.5 s later" in [line.plain.strip() for line in code_lines(causes.brief_chain, 100)]
+    assert "… 0.5 s later" in [line.plain.strip() for line in code_lines(causes.brief_chain, 100, {})]
     assert "… 0.5 s later" in calls_html(PageCause.of(causes))
 
 
@@ -222,8 +222,8 @@ def test_a_save_between_the_shown_lines_is_shown_too(link_at):
 def test_a_time_has_a_remark_only_if_the_test_has_adjusted_that_clock(link_at):
     server, client = (link_at(f"{name} = time.monotonic()").lines[-1].outcome for name in ("saved_at", "bumped_at"))
 
-    assert re.fullmatch(r"saved_at=5\.2\d+ \(the test has adjusted this host's clock\)", server)
-    assert re.fullmatch(r"bumped_at=0\.2\d+", client)
+    assert re.fullmatch(r"5\.2\d+ \(the test has adjusted this host's clock\)", server)
+    assert re.fullmatch(r"0\.2\d+", client)
 
 
 def test_a_handler_that_sleeps_has_acted_before_its_sleep(link_at):

@@ -239,16 +239,3 @@ def test_a_wrong_result_of_a_store_is_shown_in_operations_also_in_those_after_it
     assert [event.at for event in story_of(trace, verdict).events if event.is_failure] == [late.end]
     picture = picture_of(trace, verdict)
     assert picture is None or "logs" not in picture.title.lower()
-
-
-@pytest.mark.parametrize(("host", "value", "is_told"), [(2, 0.384167, True), (2, 3, False), (1, 0.384167, False)])
-def test_a_deadline_on_a_slowed_clock_is_explained(host, value, is_told):
-    run = Run(1)
-    with RaftCluster(run, 3) as cluster:
-        cluster.network.set_clock(host, drift=-0.9)
-        report = Report.of(Evidence(run, AssertionError("wrong"), "test"), checks_history=False)
-    link = LINK._replace(lines=(LINE._replace(outcome=f"deadline={value}"),))
-
-    text = short_report(replace(report, causes=Causes(chain=[link], brief_chain=[link])), place="")
-
-    assert ("changed the servers' clocks" in text) == is_told

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import ast
 import re
 import sys
 from dataclasses import dataclass, field
@@ -54,8 +55,6 @@ CASES = [
     ("snapshot-of-what-is-new", "test_snapshot_rpc", 1),
 ]
 
-VALUE = re.compile(r"(?:^|: |, )([A-Za-z_][\w.]*)=(-?\d+|True|False|None)(?=,|$)")
-"""The values that can be read without running any code: numbers and truth values in variables and attributes."""
 UNKNOWN = object()
 
 
@@ -69,7 +68,44 @@ class Line:
 
 
 def claimed(row):
-    return VALUE.findall(re.sub(r"\w+\([^()]*=[^()]*\)", "", row.outcome))
+    """Returns (name, value) for the numbers and truth values that `row` gives to variables and attributes."""
+    statement = parsed(re.sub(r"^(elif|while|if) (.*):$", r"if \2: pass", row.text.strip()), "exec")
+    result, _, filled_condition = row.outcome.partition(": ")
+    match statement and statement.body:
+        case [ast.If(condition)]:
+            return list(paired(condition, parsed_values(filled_condition)))
+        case [ast.Assign([target], value)]:
+            return [*paired(target, parsed_values(result)), *paired(value, parsed_values(filled_condition))]
+        case [ast.For(target)]:
+            return re.findall(r"\b(\w+)=(-?\d+)$", row.outcome) if isinstance(target, ast.Name) else []
+    return []
+
+
+def parsed(text, mode):
+    try:
+        return ast.parse(text, mode=mode)
+    except SyntaxError:
+        return None
+
+
+def parsed_values(text):
+    expression = parsed(re.sub(r"<\d+ \w+>|…", "_", text), "eval")
+    return expression and expression.body
+
+
+def paired(source, shown):
+    """Walks along an expression and its copy with values."""
+    if isinstance(source, ast.Name | ast.Attribute):
+        value = shown and ast.unparse(shown)
+        if value and re.fullmatch(r"-?\d+|True|False|None", value):
+            yield ast.unparse(source), value
+    elif type(source) is type(shown) and not isinstance(source, ast.Call | ast.Subscript):
+        for source_part, shown_part in zip(operands(source), operands(shown), strict=False):
+            yield from paired(source_part, shown_part)
+
+
+def operands(node):
+    return [child for child in ast.iter_child_nodes(node) if isinstance(child, ast.expr)]
 
 
 def read(frame, name):
@@ -173,15 +209,15 @@ def traced(mutant, test, seed, folder):
 @pytest.mark.parametrize(("mutant", "test", "seed"), CASES, ids=[case[0] for case in CASES])
 def test_each_row_ran_in_that_call_in_that_order_with_those_values(mutant, test, seed, tmp_path):
     links, sources, trace = traced(mutant, test, seed, tmp_path)
-    assert links
+    assert any(claimed(row) for link in links for row in link.lines)
     for link in links:
         assert is_seen(link.lines, trace, link, sources), link
 
 
 def test_the_trace_refutes_a_wrong_order_a_wrong_decision_and_a_wrong_value(tmp_path):
     [link, *_], sources, trace = traced("double-vote", "test_many_elections", 2, tmp_path)
-    [row] = [row for row in link.lines if row.outcome == "false: voted_for=1"]
+    [row] = [row for row in link.lines if row.outcome == "false: 1 is None"]
     assert is_seen([row], trace, link, sources)
     assert not is_seen(link.lines[::-1], trace, link, sources)
-    for outcome in "true: voted_for=1", "false: voted_for=9":
+    for outcome in "true: 1 is None", "false: 9 is None":
         assert not is_seen([row._replace(outcome=outcome)], trace, link, sources)

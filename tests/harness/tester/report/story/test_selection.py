@@ -188,7 +188,7 @@ def test_the_time_before_a_call_that_comes_after_the_verdict_is_folded_truly():
 def test_the_call_that_raises_gives_its_number_to_the_exception():
     run, _ = double_vote()
     verdict = THREADS_SURVIVE.broken("", 1, place=LINE.site, type="KeyError")
-    call = link("1", run.now_ms)._replace(is_failing=True)
+    call = link("1", run.now_ms)._replace(failing_site=LINE.site)
 
     assert told(run.story(verdict, Causes(brief_chain=[call])))[-1] == "[1] x 1 raises KeyError"
 

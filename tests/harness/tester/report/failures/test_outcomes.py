@@ -1,0 +1,104 @@
+"""The text beside a statement repeats its condition with the recorded values, or says what the statement produced."""
+
+from __future__ import annotations
+
+import pytest
+
+from labrpc.hosts.code.project import Project
+from tester.clusters.own_cluster import ClassCluster
+from tester.clusters.run import Options, Run
+from tester.engine.attempt import attempt
+from tester.report.causes.code_facts import CodeFacts
+from tester.report.causes.dependencies import Dependencies
+from tester.report.causes.outcomes import outcome_of
+from tester.report.failures.second_run import second_run
+
+OUTCOME_BY_STATEMENT = {
+    "if term > self.term:": "true: 3 > 2",
+    "if term + 1 <= len(self.log):": "false: 3 + 1 <= 3",
+    "if self.vote is None or self.vote > 5:": "true: None is None or …",
+    "if self.is_killed and term > 1 or term == 3:": "true: False and … or 3 == 3",
+    "if 5 < term < self.term:": "false: 5 < 3 < …",
+    "if self.ticket() < self.ticket():": "true: 1 < 2",
+    "if (term, 1) >= (self.term, len(self.log)):": "true: (3, 1) >= (2, 3)",
+    "if self.role != Role.LEADER:": "true: FOLLOWER != LEADER",
+    "if not self.log:": "false: not [7, 8, 9]",
+    "if not self.is_killed:": "true",
+    "if self.vote is None:": "true",
+    "if self.mu and term:": "true: mu and 3",
+    "is_newer = term < self.term": "False: 3 < 2",
+    "is_newer = is_newer or term > 2": "True: False or 3 > 2",
+    "newest = term if term > self.term else self.term": "3: … if 3 > 2 else …",
+    "first, last = self.log[0], self.log[-1]": "7, 9",
+    "self.term = newest": "3",
+    "self.term += 1": "4",
+    "self.term, self.vote = 5, self.vote": "term = 5",
+    "self.role = Role.LEADER": "",
+    "self.is_killed = True": "",
+    "self.log = self.log[:1]": "3 items → 1",
+    "self.log.append(term)": "log[1] = 3",
+    "self.matches[term - 2] = 0": "matches[1] = 0",
+    "return Reply(self.term, False)": "term=5, success=False",
+}
+
+SERVER = """
+import enum
+import threading
+from dataclasses import dataclass
+from labrpc import rpc
+
+class Role(enum.Enum):
+    FOLLOWER = 1
+    LEADER = 2
+
+@dataclass
+class Reply:
+    term: int
+    success: bool
+
+class Client:
+    def __init__(self, servers):
+        self.server = servers[0]
+
+    def ask(self):
+        self.server.call("Server.handle", 3)
+
+class Server:
+    def __init__(self):
+        self.term, self.vote, self.role, self.is_killed = 2, None, Role.FOLLOWER, False
+        self.log, self.matches, self.tickets, self.branches, self.mu = [7, 8, 9], [4, 4], 0, 0, threading.Lock()
+
+    def ticket(self):
+        self.tickets += 1
+        return self.tickets
+
+    @rpc
+    def handle(self, term):
+"""
+for statement in OUTCOME_BY_STATEMENT:
+    SERVER += f"        {statement}\n"
+    if statement.endswith(":"):
+        SERVER += "            self.branches += 1\n"
+
+
+class OneRequest:
+    name = "test_one_request"
+
+    def attempt(self, run):
+        return AssertionError(ClassCluster(run, "handler:Server", 1).client("handler:Client").ask())
+
+
+@pytest.fixture(scope="module")
+def step_by_statement(tmp_path_factory):
+    file = tmp_path_factory.mktemp("outcomes") / "handler.py"
+    file.write_text(SERVER)
+    with attempt(OneRequest(), Run(1, Options(project=Project((("handler", str(file)),))))) as made:
+        recorder = second_run(made).recorder
+    graph = Dependencies(recorder.trails, CodeFacts(recorder.recording.sources, {}))
+    steps = [step for host in graph.incarnations for thread in host.turns for step in host.of_thread(thread)]
+    return {SERVER.splitlines()[step.code.node.lineno - 1].strip(): step for step in steps}
+
+
+@pytest.mark.parametrize(("statement", "outcome"), OUTCOME_BY_STATEMENT.items())
+def test_a_statement_has_its_recorded_values(step_by_statement, statement, outcome):
+    assert outcome_of(step_by_statement[statement], {}) == outcome
