@@ -29,6 +29,8 @@ _SEARCHED_ENTRIES = 40
 """A command is looked for among this many of a list's last entries."""
 _MOST_SAMPLES = 20_000
 """This bounds the memory for one incarnation. Its later state is unknown."""
+_MOST_READ_ENTRIES = 10_000_000
+"""This bounds the time in the same way. Each sample reads the whole log, which may keep growing."""
 
 
 class EntryList(NamedTuple):
@@ -100,18 +102,28 @@ class RaftSampler:
         self._values = values
         self._anchored_lists: dict[str, dict[str, EntryList]] = {}
         """The lists at the latest anchor of each source. Another anchor in the same lists would add nothing."""
+        self._read_entries = 0
+        self._has_given_up = False
 
     def take(self, raft: object, at: int, order: int, *, is_calm: bool) -> None:
         """Adds a sample if anything has changed."""
-        if len(self.samples) > _MOST_SAMPLES:
+        if self._has_given_up:
             return
         sample = Sample(at, order, {}, {}, self.has_snapshot, is_calm)
-        if len(self.samples) < _MOST_SAMPLES:
-            _Walk(self._values, sample).visit(raft)
+        self._has_given_up = len(self.samples) >= _MOST_SAMPLES or self._read_entries >= _MOST_READ_ENTRIES
+        if not self._has_given_up:  # or else the empty sample says that the state is unknown from now on
+            self._fill(sample, raft)
         if self.samples and _are_alike(self.samples[-1], sample):
             self.keep(is_calm=is_calm)
         else:
             self.samples.append(sample)
+
+    def _fill(self, sample: Sample, raft: object) -> dict[str, list[Any]]:
+        """Reads `raft` into `sample`. Returns the lists that may be the log, by their paths."""
+        walk = _Walk(self._values, sample)
+        walk.visit(raft)
+        self._read_entries += sum(map(len, walk.entries_by_path.values()))
+        return walk.entries_by_path
 
     def keep(self, *, is_calm: bool) -> None:
         """Notes that the last sample still holds."""
@@ -134,15 +146,14 @@ class RaftSampler:
 
     def anchor(self, raft: object, source: str, index: int, command: object) -> None:
         """Notes where each list has `command`, to which the server has just given `index`."""
-        if command is None or not 0 < len(self.samples) < _MOST_SAMPLES:
+        if command is None or not self.samples or self._has_given_up:
             return
         if self._anchored_lists.get(source) == self.samples[-1].lists and source != "start":
             return
         sample = Sample(0, 0, {}, {}, self.has_snapshot, is_calm=False)
-        walk = _Walk(self._values, sample)
-        walk.visit(raft)
+        entries_by_path = self._fill(sample, raft)
         self._anchored_lists[source] = sample.lists
-        for path, entries in walk.entries_by_path.items():
+        for path, entries in entries_by_path.items():
             recent_positions = range(len(entries))[-_SEARCHED_ENTRIES:]
             positions = [position for position in recent_positions if self._holds(entries[position], command)]
             if len(positions) == 1:

@@ -297,6 +297,7 @@ class _Accesses(ast.NodeTransformer):
             function = self.visit(function)
         self._with_arguments(node, call_node("__callee__", function, function, owner, argument))
         if isinstance(function, ast.Attribute):  # Python gives a method's call the line of the method's name
+            vars(node)["start_in_source"] = node.lineno, node.col_offset  # `record_values` finds the call by it
             node.lineno, node.col_offset = function.end_lineno or node.lineno, 0
         return node
 

@@ -136,7 +136,8 @@ class _Values(ast.NodeTransformer):
 
 
 def _place(node: ast.expr | ast.stmt) -> _Place:
-    return node.lineno, node.col_offset, node.end_lineno, node.end_col_offset
+    line, column = vars(node).get("start_in_source", (node.lineno, node.col_offset))  # another pass may have moved it
+    return line, column, node.end_lineno, node.end_col_offset
 
 
 def _statements_in_functions(node: ast.AST, *, is_inside: bool) -> Iterator[ast.stmt]:

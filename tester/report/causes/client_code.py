@@ -8,7 +8,7 @@ from collections.abc import Iterable, Iterator
 from labrpc.analysis.recording.recording import Origin
 from tester.report.causes.code_facts import Code, uses_of
 from tester.report.causes.excerpts import is_informative
-from tester.report.causes.steps import Frame, Step
+from tester.report.causes.steps import Frame, Step, Values
 
 __all__ = ["ClientCode"]
 
@@ -34,16 +34,21 @@ class ClientCode:
 
     def _telling_steps(self, shown: Step) -> Iterator[Step]:
         """Yields steps of the call of `shown`. Of a loop, they show the iteration with `shown`, or else the last."""
+        steps = shown.frame.steps[max(shown.number - _FARTHEST, 0) : shown.number + _FARTHEST]
+        turn_by_loop = {**self._last_sending_turns(steps), **shown.turns}
         seen_codes: set[Code] = set()
-        for step in reversed(shown.frame.steps[max(shown.number - _FARTHEST, 0) : shown.number + _FARTHEST]):
-            is_same_iteration = all(shown.turns.get(loop, turn) is turn for loop, turn in step.turns.items())
-            if (
-                is_same_iteration
-                and step.code not in seen_codes
-                and (is_informative(step) or self._sends(step) or step.is_a_jump)
-            ):
+        for step in reversed(steps):
+            is_same_iteration = all(turn_by_loop.get(loop, turn) is turn for loop, turn in step.turns.items())
+            is_telling = is_informative(step) or self._sends(step) or step.is_a_jump
+            if is_same_iteration and is_telling and step.code not in seen_codes:
                 seen_codes.add(step.code)
                 yield step
+
+    def _last_sending_turns(self, steps: list[Step]) -> dict[Code, Values]:
+        """Chooses the iteration of each loop that ends with `continue`, as one over all shards does if few move."""
+        last_step_by_loop = {loop: step for step in steps for loop in step.turns}
+        loops = {loop for loop, step in last_step_by_loop.items() if isinstance(step.code.node, ast.Continue)}
+        return {loop: turn for step in filter(self._sends, steps) for loop, turn in step.turns.items() if loop in loops}
 
     def _sends(self, step: Step) -> bool:
         """Whether the statement makes requests, itself or through a helper. One that only delivers them does not."""

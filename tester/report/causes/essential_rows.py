@@ -67,7 +67,7 @@ class EssentialRows:
         return call._replace(rows=rows or call.rows[-1:])
 
     def _is_essential(self, step: Step, shown: list[Step]) -> bool:
-        if step.code.tests_a_type and not step.values.get(DECISION, True):  # one of a handler's kinds of request
+        if _only_dispatches(step):
             return False
         if _ends_a_shown_branch(step, shown) or (self._is_about_saves and step.saves and _is_between(step, shown)):
             return True
@@ -120,6 +120,11 @@ class EssentialRows:
         body = self._source.body_around(frame.steps[0].code)
         saving = [code for code in body if code.saves]
         return bool(saving) and not any(code.changes for code in body if code not in saving)
+
+
+def _only_dispatches(step: Step) -> bool:
+    """Whether a handler only finds out which kind of request it has. The next row shows the result of that."""
+    return isinstance(step.code.node, ast.Match) or (step.code.tests_a_type and not step.values.get(DECISION, True))
 
 
 def _has_effect(step: Step) -> bool:

@@ -90,8 +90,9 @@ class Leads:
         leads += [*self._of_the_client(code, failing), *self.of_steps(points.of_a_wrong_snapshot())]
         # The storage of part 1A is the lab's own, so what matters of a write there is the worker's task.
         related = [lead for each in code.related for lead in code.at_receiver(each) or code.at_sender(each)]
-        further = [*related, *self._other_write([*answer, *related], [*leads, *related])]
-        leads += (lead._replace(most_calls=_MOST_CALLS_OF_A_SUBJECT) for lead in further)
+        other_write = self._other_write([*answer, *related], [*leads, *related])
+        leads += (lead._replace(most_calls=_MOST_CALLS_OF_A_SUBJECT) for lead in related)
+        leads += (lead._replace(most_calls=USUAL_CALLS + 1) for lead in other_write)
         return [own for lead in leads for own in code.without_trusted(lead)]
 
     def _other_write(self, readers: Sequence[Lead], known: Sequence[Lead]) -> list[Lead]:

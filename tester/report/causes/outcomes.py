@@ -22,6 +22,7 @@ __all__ = ["decision_of", "is_object", "named_values", "outcome_of"]
 
 _CONSTANT = re.compile(r"[A-Z][A-Z_\d]*")
 _SKIPPED = ast.Name("…")
+_LONGEST_CONTAINER = 50
 
 
 def decision_of(step: Step) -> bool | None:
@@ -30,19 +31,20 @@ def decision_of(step: Step) -> bool | None:
     return None if decision is None else bool(decision)
 
 
-def outcome_of(step: Step, turn: Values, shown_below: Value = None) -> str:
+def outcome_of(step: Step, turn: Values, shown_below: Value = None, *, is_brief: bool = False) -> str:
     """Returns "" if there is nothing to add to the statement's own text.
 
     Args:
         turn: if the statement is a `for` loop, its variables in the iteration that is shown.
         shown_below: the result of a function that the statement has called, if that function's `return` has a row.
+        is_brief: whether a long list or dict in a condition keeps its name, instead of being spelt out.
     """
     decision = decision_of(step)
     if decision is not None:
-        return _joined(str(decision).lower(), _condition(step), ": ")
+        return _joined(str(decision).lower(), _condition(step, is_brief), ": ")
     if turn:
         return named_values({name: value for name, value in turn.items() if not is_object(value)})
-    return _joined(_product(step, shown_below), _condition(step), ": ")
+    return _joined(_product(step, shown_below), _condition(step, is_brief), ": ")
 
 
 def is_object(value: Value) -> bool:
@@ -67,7 +69,7 @@ def _joined(first: str, second: str, separator: str) -> str:
 # ------------------------------------------------------------------ conditions
 
 
-def _condition(step: Step) -> str:
+def _condition(step: Step, is_brief: bool) -> str:
     """Returns the statement's condition with the value of each operand, or "" if that would say nothing new."""
     condition = condition_of(step.code.node)
     if condition is None:
@@ -76,8 +78,16 @@ def _condition(step: Step) -> str:
     value_by_operand = {operands[seen.operand - 1]: seen.value for seen in step.readings if seen.operand}
     if _only_repeats_the_decision(condition, list(value_by_operand.values())):
         return ""
-    filled = _Filling(operands, value_by_operand).of(condition)
+    text_by_operand = {node: _operand_text(node, value, is_brief) for node, value in value_by_operand.items()}
+    filled = _Filling(operands, text_by_operand).of(condition)
     return "" if filled is None else ast.unparse(filled)
+
+
+def _operand_text(operand: ast.expr, value: Value, is_brief: bool) -> str:
+    """A lock, for example, has no value, so it keeps its name."""
+    text = _text(value)
+    is_long = text.startswith(("[", "{")) and len(text) > _LONGEST_CONTAINER
+    return label_of(operand) if not text or (is_brief and is_long) else text
 
 
 def _only_repeats_the_decision(condition: ast.expr, values: list[Value]) -> bool:
@@ -94,15 +104,15 @@ def _only_repeats_the_decision(condition: ast.expr, values: list[Value]) -> bool
 class _Filling:
     """Copies a condition, with each of its `operands` replaced by its value."""
 
-    def __init__(self, operands: list[ast.expr], value_by_operand: dict[ast.expr, Value]) -> None:
-        self._operands, self._value_by_operand = operands, value_by_operand
+    def __init__(self, operands: list[ast.expr], text_by_operand: dict[ast.expr, str]) -> None:
+        self._operands = operands
+        self._text_by_operand = text_by_operand
 
     def of(self, node: ast.expr) -> ast.expr | None:
         """Returns None if the run has skipped `node`, or if an exception has ended its evaluation."""
         match node:
-            case _ if node in self._value_by_operand:
-                value = self._value_by_operand[node]
-                return ast.Name(label_of(node) if value == "" else _text(value))  # a lock, for example, has no value
+            case _ if node in self._text_by_operand:
+                return ast.Name(self._text_by_operand[node])
             case _ if node in self._operands:
                 return None
             case ast.BoolOp(operator, clauses):
@@ -218,5 +228,5 @@ def _product_text(value: Value, expression: ast.expr | None, shown_below: Value)
 def _count_of_targets(statement: ast.stmt) -> int:
     match statement:
         case ast.Assign([ast.Tuple(targets), *_]):
-            return len(targets)
+            return len([target for target in targets if label_of(target) != "_"])
     return 1

@@ -11,7 +11,6 @@ from __future__ import annotations
 
 import functools
 from collections.abc import Iterator, Mapping, Sequence
-from itertools import takewhile
 from typing import NamedTuple
 
 from rich.cells import cell_len
@@ -30,6 +29,7 @@ _MARGIN = 8
 """The width of the column of line numbers."""
 _GAP = 2
 """The least distance between a statement and its values."""
+_LAST_COLUMN = 68
 _LONGEST = 1000
 
 
@@ -41,12 +41,13 @@ class _Repetition(NamedTuple):
 
 
 def code_lines(
-    chain: Sequence[Link], width: int, marked_sites: Mapping[int, str], *, colour: bool = False
+    chain: Sequence[Link], width: int, marked_sites: Mapping[int, str], *, colour: bool = False, folds: bool = True
 ) -> Iterator[Text]:
     """Yields the lines that show `chain`, with a blank line between two calls. Long lines are wrapped, not cut.
 
     Args:
         marked_sites: for the number of a call, the `file:line` of its marked statement.
+        folds: whether a call starts where it differs from an earlier one.
     """
     layout = _Layout([line for link in chain for line in link.lines], width, colour)
     for number, link in enumerate(chain, 1):
@@ -55,7 +56,8 @@ def code_lines(
         marked_place = link.place_of(marked_sites.get(number, ""))
         # The marked statement stays, and so does the last one.
         foldable_lines = link.lines[: -1 if marked_place is None else marked_place]
-        repetition = _repetition(foldable_lines, chain[: number - 1])
+        earlier_calls = chain[: number - 1] if folds else ()
+        repetition = _repetition(foldable_lines, link.site, earlier_calls)
         yield from layout.heading(number, link, repetition)
         file = _file_of(link.site or link.lines[0].site)
         for place, line in enumerate(link.lines[repetition.length :], repetition.length):
@@ -67,22 +69,20 @@ def code_lines(
             yield from layout.statement(line, is_marked=place == marked_place)
 
 
-def _repetition(lines: Sequence[ChainLine], earlier_calls: Sequence[Link]) -> _Repetition:
-    """Finds the earlier call that begins with the most of `lines`."""
+def _repetition(lines: Sequence[ChainLine], function_site: str, earlier_calls: Sequence[Link]) -> _Repetition:
+    """Finds the earlier call of a function that shows the longest beginning of `lines`, with the same branches."""
     longest = _Repetition()
     for number, call in enumerate(earlier_calls, 1):
-        length = len(list(takewhile(_went_alike, zip(lines, call.lines, strict=False))))
+        if call.site != function_site:
+            continue
+        # Each call omits other lines, so the earlier one may have more in between. `in` consumes the iterator.
+        earlier_path = ((line.site, line.decision) for line in call.lines)
+        length = 0
+        while length < len(lines) and (lines[length].site, lines[length].decision) in earlier_path:
+            length += 1
         if length > longest.length:
             longest = _Repetition(length, number)
     return longest
-
-
-def _went_alike(pair: tuple[ChainLine, ChainLine]) -> bool:
-    """Whether two lines are the same statement, and it has taken the same branch or else has the same values."""
-    line, other = pair
-    if line.site != other.site or line.gap:
-        return False
-    return line.outcome == other.outcome or (line.decision is not None and line.decision == other.decision)
 
 
 class _Layout:
@@ -92,7 +92,7 @@ class _Layout:
         self._console, self._colour = Console(width=width), colour
         # One long statement must not move all values out of reach of the eye, or off the line.
         ends = (self._end_of(line) + _GAP for line in lines if line.outcome)
-        self._column = max((end for end in ends if end <= width * 2 // 3), default=0)
+        self._column = max((end for end in ends if end <= min(width * 3 // 4, _LAST_COLUMN)), default=0)
 
     def heading(self, number: int, link: Link, repetition: _Repetition) -> Iterator[Text]:
         place = _safe(link.site or link.lines[0].site)

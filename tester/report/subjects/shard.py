@@ -77,7 +77,8 @@ class Shard(Subject):
             (group, step.name, str(step.asked["number"]), host_title(step.sender))
             for group, step in sorted(self._last_steps.items())
         ]
-        if len(rows) < 2:  # the diagram says as much
+        # The row of the last move says as much, unless a clerk waits: then no group may have the shard.
+        if len(rows) < 2 or not self.case.is_waiting:
             return None
         return Table(f"Shard {self.shard}", ("group", "last accepted", "for configuration", "from"), rows)
 

@@ -23,11 +23,14 @@ OUTCOME_BY_STATEMENT = {
     "if (term, 1) >= (self.term, len(self.log)):": "true: (3, 1) >= (2, 3)",
     "if self.role != Role.LEADER:": "true: FOLLOWER != LEADER",
     "if not self.log:": "false: not [7, 8, 9]",
+    "if term in self.ids:": f"false: 3 in {[10**12] * 5}",
     "if not self.is_killed:": "true",
     "if self.vote is None:": "true",
     "if self.mu and term:": "true: mu and 3",
     "is_newer = term < self.term": "False: 3 < 2",
     "is_newer = is_newer or term > 2": "True: False or 3 > 2",
+    "count = self.vote or self.log.count(7)": "1: None or 1",
+    "if self.log.index(9) < term:": "true: 2 < 3",
     "newest = term if term > self.term else self.term": "3: … if 3 > 2 else …",
     "first, last = self.log[0], self.log[-1]": "7, 9",
     "self.term = newest": "3",
@@ -66,6 +69,7 @@ class Client:
 class Server:
     def __init__(self):
         self.term, self.vote, self.role, self.is_killed = 2, None, Role.FOLLOWER, False
+        self.ids = [10**12] * 5
         self.log, self.matches, self.tickets, self.branches, self.mu = [7, 8, 9], [4, 4], 0, 0, threading.Lock()
 
     def ticket(self):
@@ -102,3 +106,9 @@ def step_by_statement(tmp_path_factory):
 @pytest.mark.parametrize(("statement", "outcome"), OUTCOME_BY_STATEMENT.items())
 def test_a_statement_has_its_recorded_values(step_by_statement, statement, outcome):
     assert outcome_of(step_by_statement[statement], {}) == outcome
+
+
+def test_only_a_brief_outcome_names_a_long_container(step_by_statement):
+    step = step_by_statement["if term in self.ids:"]
+
+    assert outcome_of(step, {}, is_brief=True) == "false: 3 in ids"

@@ -7,6 +7,7 @@ from types import SimpleNamespace
 
 import pytest
 
+from labrpc.analysis.recording import raft_samples
 from labrpc.analysis.recording.plain_values import PlainValues
 from labrpc.analysis.recording.raft_samples import RaftSampler
 from labrpc.analysis.recording.recording import Log
@@ -89,3 +90,14 @@ def test_a_term_that_is_overwritten_in_place_is_seen():
     sampler.take(raft, 1, 0, is_calm=True)
 
     assert logs(sampler) == [WHOLE, Log(1, ((3, 2),))]
+
+
+def test_the_state_is_unknown_once_a_growing_log_has_been_read_too_often(monkeypatch):
+    monkeypatch.setattr(raft_samples, "_MOST_READ_ENTRIES", 10)
+    raft, sampler = SimpleNamespace(log=[]), RaftSampler("0", PlainValues(()))
+
+    for at in range(1, 10):
+        raft.log.append((1, at))
+        sampler.take(raft, at, at, is_calm=True)
+
+    assert [(sample.at, bool(sample.lists)) for sample in sampler.samples[-2:]] == [(4, True), (5, False)]
