@@ -20,8 +20,9 @@ busy_listeners: list[Callable[[str], None]] = []
 
 
 def announce_busy(busy: frames.Busy) -> None:
+    activity = f"keeps calling {busy.zero_call}" if busy.zero_call else "is"
     for listener in busy_listeners:
-        listener(f"thread {busy.thread} has run for a long time without waiting, and is at {busy.site}")
+        listener(f"thread {busy.thread} has run for a long time without waiting, and {activity} at {busy.site}")
 
 
 class BusyNotes:
@@ -33,4 +34,4 @@ class BusyNotes:
     def __call__(self, sentence: str) -> None:
         if time.monotonic() - self._said_at > _AGAIN_AFTER_S:
             self._said_at = time.monotonic()
-            self._say(f"note: {sentence}; if that is a loop without a sleep or a wait, press Ctrl-C and add one")
+            self._say(f"note: {sentence}; if that is a loop, press Ctrl-C and make it wait for longer than 0 s")

@@ -267,6 +267,7 @@ class Claims:
         if effect is not self._before_races:
             raise BrokenClaim("named a busy thread before the end of a step")
         effect.thread, effect.site = harmless(effect.thread, _MOST_NAME), harmless(effect.site, _MOST_NAME)
+        effect.zero_call = harmless(effect.zero_call, _MOST_NAME)
 
     def _raced(self, effect: frames.Raced) -> None:
         self._reports += len(effect.races)

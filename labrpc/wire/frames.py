@@ -347,6 +347,8 @@ class Busy(_Frame):
     at: int
     thread: str
     site: str
+    zero_call: str = ""
+    """A call such as "sleep(0)", if the thread keeps making it at `site`."""
 
 
 class Raced(_Frame):

@@ -361,9 +361,10 @@ class Condition(HostObject):
         Raises:
             RuntimeError: the lock is not held.
         """
-        is_over = timeout is not None and timeout <= 0
-        deadline = None if timeout is None or is_over else deadline_after(self._lab_host, timeout)
-        return self._wait_until(deadline, not is_over)
+        if timeout is not None and timeout <= 0:
+            self._lab_host.on_zero_wait("wait", timeout)
+            return self._wait_until(None, parks=False)
+        return self._wait_until(None if timeout is None else deadline_after(self._lab_host, timeout))
 
     def _wait_until(self, deadline: int | None, parks: bool = True) -> bool:
         """Like `wait`, but until virtual time `deadline` in ns (None for no limit).
@@ -394,6 +395,8 @@ class Condition(HostObject):
         deadline = None if timeout is None else deadline_after(self._lab_host, max(timeout, 0))
         over = timeout is not None and timeout <= 0
         result = predicate()
+        if timeout is not None and over and not result:
+            self._lab_host.on_zero_wait("wait_for", timeout)
         while not result and not over:
             self._wait_until(deadline)
             result = predicate()

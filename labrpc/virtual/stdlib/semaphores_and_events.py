@@ -121,6 +121,8 @@ class Event(NumberedObject):
 
         It returns True even if the flag is cleared again before the thread runs.
         """
+        if timeout is not None and not self._flag and timeout <= 0:
+            self._lab_host.on_zero_wait("wait", timeout)
         is_set = self._flag or wait_in(self._lab_host, self._lab_waiters, timeout, "waits for an Event")
         if (observer := self._lab_host.observer) is not None:
             observer.acquire(self)

@@ -85,6 +85,7 @@ class HostTime:
             raise OverflowError("timestamp too large to convert to C PyTime_t")
         host = self._host
         if not length:
+            host.on_zero_wait("sleep", 0)
             host.charge(_YIELD_STEPS)
             host.slow_step()
             host.yield_now()
