@@ -16,7 +16,7 @@ from __future__ import annotations
 import difflib
 import math
 from collections.abc import Callable, Iterable
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import Any, NamedTuple
 
 from labrpc.base.host_names import host_order, host_title, is_clerk
@@ -43,6 +43,11 @@ _SETTINGS = {"reliable": True, "long_reordering": False, "late_requests": False,
 
 _LEAST_LATENCY_NS = MS // 5
 _MOST_LATENCY_NS = 2 * MS
+
+_SPREADS = (0, 667, 500, 333)
+"""The seed's choices of how many of 1000 messages are late in a spread of delays. With 0, the delays are not spread."""
+_SPREAD_SPEEDUP = 5
+"""In a spread of delays, a message that is not late is this many times as fast as usual."""
 
 
 class Fate(NamedTuple):
@@ -109,6 +114,8 @@ class Network:
         streams: the run's streams. This class uses `net/…` and `event/…` only.
         latency_ns: average one-way latency of a quiet link; None draws it for the run, 0.2–2 ms.
         climate: the network profile, which says how slow and lossy the network is.
+        may_spread: whether the seed may choose a *spread* of delays. Messages then take between about a fifth of the
+            latency and five times the latency, with the same mean, so that they often overtake each other.
     """
 
     reliable: bool
@@ -124,7 +131,14 @@ class Network:
     long_delays: bool
     """Whether a call over a closed link fails after 0–7 s instead of 0–0.1 s."""
 
-    def __init__(self, streams: Streams, *, latency_ns: int | None = None, climate: Climate | None = None) -> None:
+    def __init__(
+        self,
+        streams: Streams,
+        *,
+        latency_ns: int | None = None,
+        climate: Climate | None = None,
+        may_spread: bool = False,
+    ) -> None:
         self._streams = streams.sub("net")
         self.events = Events(streams)
         if latency_ns is None:
@@ -133,7 +147,11 @@ class Network:
         if latency_ns < 0:
             raise UsageError(f"latency_ns {latency_ns} must be 0 or more")
         self.latency_ns = latency_ns
+        self._on_time_ns = latency_ns
+        """The mean latency of the messages that are not late."""
         self.climate = climate or Climate()
+        if may_spread and not self.climate.late_per_thousand:  # a profile with late messages keeps its own
+            self._spread_delays()
         self._is_slow = self._draw_slow()
         self._kept_per_thousand = 1000 - self.climate.lost_per_thousand
         self._links: dict[tuple[str, str], _Link] = {}
@@ -377,7 +395,7 @@ class Network:
         """Returns how long message `number` of `link` is under way, in ns."""
         climate = self.climate
         # The usual jitter is up to half of the latency, so starting a quarter below it makes the latency the mean.
-        delay = self.latency_ns - self.latency_ns // 4 + link.steady[0]
+        delay = self._on_time_ns - self._on_time_ns // 4 + link.steady[0]
         if link.jitter_ns:
             delay += link.jitter.at(number, link.jitter_ns + 1)
         if climate.late_per_thousand:
@@ -425,7 +443,7 @@ class Network:
         return self._counts.setdefault(self.name_of(host), Counts())
 
     def _new_link(self, source: str, target: str) -> _Link:
-        jitter_ns = self.latency_ns // 2 + self.climate.spread_ns
+        jitter_ns = self._on_time_ns // 2 + self.climate.spread_ns
         if self._is_slow(source, target):
             jitter_ns += self.climate.slow_ns
         link = _Link(self._streams, source, target, self.counts(target), jitter_ns)
@@ -433,6 +451,15 @@ class Network:
             once = self._streams.stream(f"{source}->{target}/steady")
             link.jitter_ns, link.steady = 0, (once.draw(jitter_ns + 1), 10 * MS + once.draw(_DEAD_NOTICE_NS - 10 * MS))
         return link
+
+    def _spread_delays(self) -> None:
+        """Makes all messages faster, and lets some be so late that the mean latency stays the same."""
+        late_per_thousand = _SPREADS[self._streams.weather("spread").at(0, len(_SPREADS))]
+        if not late_per_thousand:
+            return
+        self._on_time_ns = self.latency_ns // _SPREAD_SPEEDUP
+        mean_lateness_ns = (self.latency_ns - self._on_time_ns) * 1000 // late_per_thousand
+        self.climate = replace(self.climate, late_per_thousand=late_per_thousand, late_ns=2 * mean_lateness_ns)
 
     def _draw_slow(self) -> Callable[[str, str], bool]:
         """Chooses the slow links at random. Returns a predicate `is_slow(source, target)`."""

@@ -1,7 +1,8 @@
 """The default strategy of a hunt: runs tests under new seeds, mostly storms.
 
 Storms get three quarters of the work, and the other tests get the rest. Within each group all tests get the same amount
-of work, so a cheap test runs more often. Run k of a test has seed S + k, as with `pytest --runs`.
+of work, so a cheap test runs more often. Run k of a test has seed S + k, as with `pytest --runs`. After its first run,
+a plain test of a user's own servers also gets the spread of delays that a storm has; see `Plan.spreads_delays`.
 
 In parts 4A, 5 and 6, running an ordinary test for the first time finds more bugs per second than one more storm. So at
 the start, a storm lends most of its turns to the other tests of its part (a to f below). When such a test's own turn
@@ -19,6 +20,7 @@ from collections import Counter
 from collections.abc import Sequence
 from dataclasses import dataclass
 
+from tester.clusters.run import Plan
 from tester.tools.hunt.trials import USUAL_COST, Target, Trial, TrialResult
 
 __all__ = ["Seeds"]
@@ -40,6 +42,7 @@ class _Account:
     is_stormy: bool
     runs: int = 0
     cost: int = 0
+    has_own_servers: bool = False
     lender: Target | None = None
     """The storm that has lent this test a turn. `cost` counts as the storm's work until this test's own turn comes."""
 
@@ -64,12 +67,15 @@ class Seeds:
         account = self._accounts[target]
         account.runs += 1
         account.cost += USUAL_COST
-        return Trial(target, self._seed + account.runs - 1)
+        # A storm spreads its delays by itself, so its seed is enough to replay it.
+        plan = Plan(spreads_delays=account.has_own_servers and not account.is_stormy)
+        return Trial(target, self._seed + account.runs - 1, plan)
 
     def learn(self, trial: Trial, result: TrialResult) -> None:
-        """Records the actual cost of a run that has passed, and whether its test is a storm."""
+        """Records the actual cost of a run that has passed, and what kind of test it belongs to."""
         account = self._accounts[trial.target]
         account.is_stormy = result.is_stormy
+        account.has_own_servers = result.project is not None and not trial.target.part
         account.cost += result.cost - USUAL_COST
 
     def leave_out(self, target: Target) -> None:

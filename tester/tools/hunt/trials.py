@@ -70,7 +70,7 @@ class Trial:
     @property
     def needs_file(self) -> bool:
         """Whether replaying this run needs a file of decisions, because its seed alone does not reproduce it."""
-        return bool(self.plan.overrides) or self.plan.stalled_line is not None
+        return bool(self.plan.overrides) or self.plan.stalled_line is not None or self.plan.spreads_delays
 
     def make(self, test: LabTest, options: Options, limit_s: float) -> TrialResult:
         """Executes the run, with a limit of `limit_s` CPU seconds, and returns its result.
