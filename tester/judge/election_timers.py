@@ -33,7 +33,7 @@ NEW_TIMEOUT = Rule(
 )
 STARTS_AS_FOLLOWER = Rule(
     "starts-as-follower",
-    "A server that has restarted waits for an election timeout before it starts an election.",
+    "A server that has restarted is a follower, and waits for an election timeout before it starts an election.",
     "§5.2",
     kind="advice",
     part="2C",
@@ -99,7 +99,7 @@ class _Reset(Struct):
 
 
 class ElectionTimers(Check):
-    """Checks the first vote request of each election."""
+    """Checks the first vote request of each election, and the role of a restarted server."""
 
     def __init__(self, group: RaftGroup) -> None:
         super().__init__(group)
@@ -137,6 +137,21 @@ class ElectionTimers(Check):
     def on_append(self, append: Append) -> None:
         self._delays.on_request(append)
         self._last_term_sent[append.message.source, append.message.target] = append.term
+        self._check_restarted_leader(append)
+
+    def _check_restarted_leader(self, append: Append) -> None:
+        """Checks that a leader does not go on with its term after a restart.
+
+        That is safe as long as it has saved every entry before sending it, and other rules notice if it has not.
+        """
+        request, first_request = append.message, self.trace.leaders[append.term]
+        boot = self._boots.get(request.source, 0)
+        if first_request.source == request.source and first_request.order < boot:
+            text = (
+                f"server {request.source} still acts as the leader of term {append.term} after its restart (§5.2: "
+                "servers start as followers)"
+            )
+            self.fail(STARTS_AS_FOLLOWER, text, request.source, term=append.term, earlier=boot)
 
     def on_vote(self, vote: Vote) -> None:
         self._delays.on_request(vote)

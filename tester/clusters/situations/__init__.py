@@ -9,5 +9,6 @@ who acts, holds messages back, and silences the leader once the damage is done. 
     holds.py                      holds a thread at each of its locks in turn
     services.py                   the moves for the counter and the store
     votes.py, logs.py, commits.py, snapshots.py, races.py      the scripts for Raft
+    answers.py, installs.py       the scripts for answers that change nothing, and for snapshots out of order
     submits.py, service_races.py  the scripts for the services
 """

@@ -150,6 +150,15 @@ def test_who_stands_as_soon_as_it_has_restarted_is_named():
         wire.ask_vote(1, 2, 7, incarnation=2)
 
 
+def test_a_leader_that_continues_its_term_after_a_restart_is_named():
+    wire = Wire()
+    wire.heartbeat(1, 2, 7)
+    wire.boot(1, incarnation=2)
+    wire.wait(500)
+    with breaks(STARTS_AS_FOLLOWER, 1, term=7):
+        wire.heartbeat(1, 2, 7, incarnation=2)
+
+
 def waits_for_its_timeout(wire: Wire) -> None:
     wire.boot(1)
     wire.wait(150)
