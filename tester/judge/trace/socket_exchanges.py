@@ -72,6 +72,7 @@ def outline_of_a_session(trace: RunTrace, call: Call) -> list[Message]:
 
 def _packets_of(trace: RunTrace, call: Call) -> list[_Packet]:
     packets = []
+    refused_data = _refused_data(trace, call.host)
     for message in trace.messages.values():
         packet = packet_of(message.method, message.body)
         if packet is None:
@@ -82,9 +83,29 @@ def _packets_of(trace: RunTrace, call: Call) -> list[_Packet]:
         connection = number if kind == "data" else 0
         if message.source == call.host:
             packets.append(_Packet(message.order, message.target, connection, message))
-        elif message.target == call.host and message.arrivals:
+        elif message.target == call.host and message.arrivals and message.number not in refused_data:
             packets.append(_Packet(message.arrival_orders[0], message.source, connection, message))
     return sorted(packet for packet in packets if call.order < packet.order < call.end_order)
+
+
+def _refused_data(trace: RunTrace, client: str) -> set[int]:
+    """Returns the numbers of the messages that came after `client` had given up on their connection.
+
+    A `close` packet alone may only end the request. But if data arrives at a socket that is gone, its host resets it.
+    """
+    closed_at: dict[tuple[str, int], int] = {}
+    reset_connections = set()
+    incoming = []
+    for message in trace.messages.values():
+        match packet_of(message.method, message.body):
+            case ("close", connection, _, _) if message.source == client:
+                closed_at[message.target, connection] = message.order
+            case ("reset", connection, _, _) if message.source == client:
+                reset_connections.add((message.target, connection))
+            case ("data", connection, _, _) if message.target == client and message.arrivals:
+                incoming.append(((message.source, connection), message))
+    given_up_at = {key: order for key, order in closed_at.items() if key in reset_connections}
+    return {data.number for key, data in incoming if key in given_up_at and given_up_at[key] < data.arrival_orders[0]}
 
 
 def _data_of(message: Message) -> bytes:

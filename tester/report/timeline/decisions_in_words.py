@@ -117,6 +117,8 @@ def _about_run(origin: DecisionOrigin, decision: Decision) -> str:
             return f"an fsync on {host} takes {span(value / 1e9)} longer"
         case "power loss":
             return fault_of(origin.kind).describe_start(f"{origin.place} {detail}")
+        case "spread":
+            return "the network makes most messages faster, and some much slower"
         case "survive":
             return f"{host} crashes, and its disk keeps {value} of the unfinished saves"
         case "crash":

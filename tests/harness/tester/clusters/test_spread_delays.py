@@ -12,6 +12,7 @@ from labrpc.base.random_streams import Streams
 from labrpc.simulation.network import Network
 from tester.clusters.run import Plan, Run
 from tester.judge.scope import Scope
+from tester.report.timeline.decisions_in_words import describe
 from tester.tools.hunt.seeds import Seeds
 from tester.tools.hunt.trials import Target, TrialResult
 
@@ -102,3 +103,11 @@ def test_a_hunt_plans_a_spread_from_the_second_run_on(target, has_project, is_st
 
     assert first_trial.plan == Plan()
     assert second_trial.plan.spreads_delays == second_trial.needs_file == is_spread
+
+
+def test_a_report_says_in_words_that_the_delays_are_spread():
+    run = Run(1, plan=Plan({("net/spread", 0): 1}, calm=True, recorded=True))
+    with new_cluster(run) as cluster:
+        [sentence] = describe(run.decisions, [cluster.journal])
+
+    assert "much slower" in sentence.text

@@ -17,7 +17,7 @@ from tester.report.failures.second_run import second_run
 from tester.report.story.events import ARROWS, Kind
 
 KIOSK = """\
-import socket, socketserver
+import socket, socketserver, time
 
 class Server:
     def serve(self, args="--port 80"):
@@ -38,6 +38,14 @@ class Server:
             return
         socketserver.TCPServer(("", 80), Handler).serve_forever()
 
+    def echo_slowly_at_first(self):
+        listener = socket.create_server(("", 80))
+        for delay in 1.5, 0:
+            with listener.accept()[0] as peer:
+                request = peer.recv(9)
+                time.sleep(delay)
+                peer.sendall(request)
+
     def write(self, *names):
         for name in names:
             open(name, "w").close()
@@ -57,6 +65,15 @@ class Client:
                 peer.sendall(request.encode())
                 answers[request] = peer.recv(9)
         return int(answers["take"])
+
+    def retry(self):
+        for request in b"1", b"2":
+            with socket.create_connection(("0", 80), timeout=1) as peer:
+                peer.sendall(request)
+                try:
+                    return int(peer.recv(9))
+                except TimeoutError:
+                    continue
 """
 
 
@@ -167,3 +184,12 @@ def test_all_losses_of_a_power_failure_are_told(report_of, records, later_calls)
     assert len(losses) == 3
     rows = [f"server 0 loses power, and {loss.removeprefix('0 ')}" for loss in losses]
     assert [event.text for event in story.events if event.kind == Kind.FAULT][-5:] == ["crashes", *rows, "restarts"]
+
+
+def test_an_answer_for_which_the_client_no_longer_waits_does_not_hide_the_code(report_of):
+    def script(cluster):
+        cluster.spawn(cluster.server(0).echo_slowly_at_first)
+        cluster.sleep(0.1)
+        assert cluster.client("kiosk:Client").retry() == 1
+
+    assert "echo_slowly_at_first" in [call.name for call in report_of(script).causes.brief_chain]
