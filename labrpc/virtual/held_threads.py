@@ -12,10 +12,13 @@ from collections.abc import Callable, Hashable, Sequence
 from labrpc.base.thread_names import CALL
 from labrpc.virtual.green_thread import STALLED, GreenThread
 
-__all__ = ["STALL_TAG", "HeldThreads"]
+__all__ = ["HELD_CALL_TAG", "STALL_TAG", "HeldThreads"]
 
 STALL_TAG = "stall"
 """The tag of the annotations on stalled threads. That of a held thread lasts until the thread continues."""
+
+HELD_CALL_TAG = "held call"
+"""The tag of the annotation on a call that returns its reply after the test has held it; see `Rpcs.hold_caller`."""
 
 _TOGETHER_NS = 5_000_000
 """Threads that reach the place this soon after the first are held too, such as those that send to the other peers."""

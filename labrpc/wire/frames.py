@@ -149,7 +149,7 @@ class SetClock(_Frame):
 
 
 class Disturb(_Frame):
-    """Injects a fault into the host; see `Coordinator.disturb`."""
+    """Injects a fault into the host; see `Coordinator.disturb` and `Rpcs.hold_caller`."""
 
     kind: str
     ns: int

@@ -40,6 +40,10 @@ _MANY_REQUESTS = 200
 _MOST_REQUESTS = 5000
 """With more requests than this in a second, virtual time nearly stands still. A pause of 1 ms is far from that."""
 
+_WRITE_PATIENCE = 3.0
+_STORAGE_TIME = 0.1
+"""Seconds in which the storage answers a request."""
+
 _TIME_LIMIT = 300.0
 _SERVERS = {
     "coordinator": "tester.programs.mapreduce_coordinator:build",
@@ -138,6 +142,35 @@ class MapReduceCluster(ClassCluster):
                 text = f"{host_title(worker)} has not called {function} {when}, though no other worker is available"
                 with self.examining(latest(Sent, source="coordinator", target=worker), latest_request(by=worker)):
                     raise TASKS_GO_ON.failed(text + self._who_is_gone(), worker)
+
+    def resume_for_one_write(self, worker: str, *, crashes: bool = False) -> None:
+        """Lets a paused worker run until it has written a file, and pauses it again before it can rename the file.
+
+        With `crashes`, the worker instead crashes when the file is half written. A worker that writes no file within
+        a few seconds keeps running.
+        """
+        last_method = "Storage.begin_write" if crashes else "Storage.end_write"
+        is_watching = True
+
+        def stop() -> None:
+            if not self.coordinator.is_up(worker):
+                return
+            if crashes:
+                self.crash(worker, before_effect=1)
+            else:
+                self.network.pause(worker)
+
+        def on_request(sent: Sent) -> None:
+            nonlocal is_watching
+            if is_watching and (sent.source, sent.method) == (worker, last_method):
+                is_watching = False
+                self.coordinator.clock.at(self.coordinator.now, stop)
+
+        self.journal.subscribe(on_request, [Sent])
+        self.network.resume(worker)
+        self.wait_until(lambda: not is_watching, within=_WRITE_PATIENCE)
+        is_watching = False
+        self.sleep(_STORAGE_TIME)
 
     def wait_for_job(self) -> None:
         """Waits until the coordinator reports that the job is done.

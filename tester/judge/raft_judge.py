@@ -25,6 +25,7 @@ from tester.judge.raft_check import RaftGroup
 from tester.judge.recoverable import Recoverable
 from tester.judge.saved_first import ENTRIES_SAVED, EntriesSaved, TermsSaved, VotesSaved
 from tester.judge.scope import Scope
+from tester.judge.trace.raft_trace import TraceListener
 from tester.judge.up_to_date import UpToDate
 
 __all__ = ["RaftJudge"]
@@ -73,9 +74,13 @@ class RaftJudge:
         self.trace.listen([*self._checks, self._recoverable])
         Floods(coordinator, [f"{raft.prefix}{server}" for server in range(size)])
 
-    def begin_script(self) -> None:
-        """Probes the saves at which a promise is in danger, if the test's part requires persistence."""
+    def begin_script(self, witness: TraceListener) -> None:
+        """Probes the saves at which a promise is in danger, if the test's part requires persistence.
+
+        From now on, `witness` is notified of each event after the checks.
+        """
         self._recoverable.is_thorough = self._probe.are_saves_due
+        self.trace.listen([*self._checks, self.convergence, self._recoverable, witness])
 
     def probe_next_saves(self, server: str) -> None:
         """Checks that the next saves of `server` keep its promises, if the test's part requires persistence."""

@@ -175,9 +175,22 @@ def give_up(cluster, function: str) -> str:
     return late
 
 
+def crash_in_a_rivals_file(cluster, function: str, *, late_crashes: bool) -> None:
+    """Two workers have the same task. One has written a file when the other crashes in the middle of its own."""
+    late = give_up(cluster, function)
+    other = cluster.worker(**{f"{function}_takes": 0.5})
+    cluster.wait_for_call(other, function)
+    cluster.network.pause(other)
+    survivor, victim = (other, late) if late_crashes else (late, other)
+    cluster.resume_for_one_write(survivor)
+    cluster.resume_for_one_write(victim, crashes=True)
+    cluster.network.resume(survivor)
+    cluster.finish()
+
+
 @part("1A", points=6)
 def test_worker_comes_back(mapreduce_cluster):
-    """A worker was given up, and comes back when another has done its task, or is doing it. Then it may crash."""
+    """A worker was given up, and comes back when another has done its task, or is doing it. Either may crash."""
     for function, effect in (("reduce", 2), ("map", 2), ("map", 4), ("map", 6), ("map", 0)):
         cluster = mapreduce_cluster(SHORT, reduces=3)
         late = give_up(cluster, function)
@@ -201,6 +214,10 @@ def test_worker_comes_back(mapreduce_cluster):
         for worker in both:
             cluster.network.resume(worker)
         cluster.finish()
+
+    for function in ("map", "reduce"):
+        for late_crashes in (False, True):
+            crash_in_a_rivals_file(mapreduce_cluster(SHORT, reduces=1), function, late_crashes=late_crashes)
 
 
 @part("1A", points=5)

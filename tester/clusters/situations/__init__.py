@@ -3,9 +3,13 @@
     @about(logs.figure_8)      the test has passed --> a new cluster --> the script, on a `Stage` --> the judge
 
 Random faults seldom reach such a moment, and the next heartbeat often repairs the damage. A script therefore chooses
-who acts, holds messages back, and silences the leader once the damage is done. It never makes up or reads a message.
+who acts, holds messages back, and silences the leader once the damage is done. It never makes up a message.
+
+Each script states its *aims*, the events without which it has tested nothing. A missed aim costs no points. It tells us
+that the script does not work on that design.
 
     situation.py, stage.py        run a script, and provide its moves
+    witness.py                    records what the servers have answered, for the aims
     holds.py                      holds a thread at each of its locks in turn
     services.py                   the moves for the counter and the store
     votes.py, logs.py, commits.py, snapshots.py, races.py      the scripts for Raft

@@ -14,12 +14,14 @@ def figure_8(stage: Stage) -> None:
     """Checks that the entry is not committed by three or four copies, even once the leader has a newer entry."""
     stage.lead(0, range(5))
     stage.send(range(5), rounds=1)
-    stage.keep_alone(1)  # only server 0 has entry A
+    index = stage.keep_alone(1)  # only server 0 has entry A
     stage.elect(4, range(5))
     stage.keep_alone(1)  # Fig. 8 (b): only server 4 has entry B, at the same index and with a newer term
     stage.elect(0, [1, 2, 3])
     stage.send([1, 2], rounds=4)  # Fig. 8 (c): a majority has A, but A is from an older term
     stage.send([1, 2, 3], rounds=4)
+    copies = [stage.witness.acknowledgements(server, index) for server in (1, 2, 3)]
+    stage.aim("three followers acknowledge an entry of an older term", all(copies))
     stage.keep_alone(1)
     stage.send([1])  # an entry of the leader's own term reaches only a minority, so it commits nothing
     stage.linger()  # a leader that counts copies of A applies A now
@@ -30,15 +32,17 @@ def figure_8(stage: Stage) -> None:
 @situation("delivers replies after the leader's log has grown")
 def late_replies(stage: Stage) -> None:
     """Checks that a reply acknowledges only what its request carried, and that sending acknowledges nothing."""
-    # After one round, even a leader whose calls time out quickly still awaits the held replies. After three, it has
-    # sent the same entry several times, and gets a reply for each.
+    # After one round, even a leader that steps down without replies still leads. After three, a leader that does not
+    # wait for replies has sent the same entry several times, and gets a reply for each.
     for rounds in (1, 3):
         stage.lead(0, [1, 2])
         stage.catch_up([1, 2])
-        stage.keep_alone(1)
+        index = stage.keep_alone(1)
         stage.send([1, 2], replies(HOLD, APPEND), rounds=rounds)
+        stage.aim("a held reply acknowledges the entry", stage.witness.acknowledgements(1, index) > 0)
         stage.keep_alone(3)
-        stage.release(0)  # the replies acknowledge one entry, but the leader's log now has three more
+        # The replies acknowledge one entry, but the leader's log now has three more.
+        stage.release(0, aim="the leader handles the replies after its log has grown")
         stage.linger()  # a leader that takes them for its whole log applies those three now
         stage.elect(1, [2])
         stage.agree([0, 2])  # this replaces the three entries that only server 0 has
@@ -50,9 +54,11 @@ def minority(stage: Stage) -> None:
     stage.lead(0, [1, 2])
     stage.keep_alone(3)
     stage.elect(1, [2, 3])
-    stage.keep_alone(1)
+    index = stage.keep_alone(1)
     stage.send([2], rounds=3)
+    stage.aim("one follower acknowledges the entry repeatedly", stage.witness.acknowledgements(2, index) > 1)
     stage.send([3, 4], first(1), rounds=1)
+    stage.aim("another follower refuses the entry", stage.witness.has_refused(3))
     stage.send([2])
     stage.linger()
     stage.elect(0, [3, 4])
@@ -66,8 +72,9 @@ def earlier_leadership(stage: Stage) -> None:
     stage.send(range(5), rounds=1)
     stage.keep_alone(3)
     stage.send([1], rounds=1)
-    stage.keep_alone(1)
+    index = stage.keep_alone(1)
     stage.send([1], replies(HOLD, APPEND), rounds=1)
+    stage.aim("a held reply acknowledges the entries", stage.witness.acknowledgements(1, index) > 0)
     stage.elect(4, [2, 3])
     stage.agree([0, 2, 3])
     stage.elect(0, [2, 3, 4])
@@ -75,7 +82,7 @@ def earlier_leadership(stage: Stage) -> None:
     stage.send([2])
     stage.keep_alone(1)
     stage.send([2], rounds=1)
-    stage.release(0)
+    stage.release(0, aim="the leader handles a reply from its earlier term")
     stage.send([2])
     stage.linger()
     stage.elect(3, [1, 4])

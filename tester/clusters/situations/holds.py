@@ -72,3 +72,4 @@ def each_place(stage: Stage, *, package: str = "", seconds: float = _UNTIL_RELEA
         yield hold
         if not hold.has_caught:
             return
+    stage.aim("every place is tried", False)

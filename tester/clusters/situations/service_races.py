@@ -9,7 +9,7 @@ from tester.clusters.situations.services import Service, service_on
 from tester.clusters.situations.situation import situation
 from tester.clusters.situations.stage import MOMENT, Stage
 
-__all__ = ["delayed_request", "delayed_restore", "delayed_snapshot", "reused_index"]
+__all__ = ["delayed_request", "delayed_restore", "delayed_snapshot", "reused_index", "reused_result"]
 
 _SERVICE = "kvraft"
 """The package of the threads that are held. Raft's own threads have their situations in part 2."""
@@ -30,7 +30,10 @@ def delayed_request(stage: Stage) -> None:
         service.write([1, 2])
         with hold.catching():
             first = _write_briefly(service)
+        index = stage.last_applied(0)
         second = _write_briefly(service)
+        is_overtaken = hold.has_caught and stage.last_applied(0) > index
+        stage.aim("a further request is committed while a thread is held", is_overtaken)
         hold.release()
         service.finish_promptly(first, second)
 
@@ -58,10 +61,39 @@ def reused_index(stage: Stage) -> None:
             stage.elect(0, [1, 2])
         stage.turn(0, [])
         new = service.begin()
+        is_overlapping = hold.has_caught and service.is_waiting(new) and any(map(service.is_waiting, lost))
+        stage.aim("an old call goes on while a new call waits", is_overlapping)
         hold.release()
         stage.turn(0, [1, 2])
         service.finish_promptly(new)
         service.finish(*lost)
+        stage.catch_up([1, 2])
+
+
+@situation(
+    "pauses a waiting call, and resumes it after a newer request has been executed at its index", cluster=RSMCluster
+)
+def reused_result(stage: Stage) -> None:
+    """Checks that a call which has just found its term unchanged does not take the result of a newer call."""
+    service = service_on(stage)
+    stage.elect(0, [1, 2])
+    for hold in each_place(stage, package=_SERVICE):
+        lost = [service.begin_alone() for _ in range(2)]
+        with hold.catching():
+            stage.linger()  # a call that polls is held while its server still leads
+        if not hold.has_caught:
+            continue  # that was the last round
+        stage.elect(1, [2])
+        service.write([2])
+        stage.send([0], rounds=2)  # server 0 loses both entries, and gets one other
+        stage.elect(0, [1, 2])
+        stage.turn(0, [1, 2])
+        index = stage.last_applied(1) + 1
+        new = _write_briefly(service)
+        is_reused = stage.last_applied(0) >= index and any(map(service.is_waiting, lost))
+        stage.aim("an old call goes on after a new request has been committed at its index", is_reused)
+        hold.release()
+        service.finish(new, *lost)
         stage.catch_up([1, 2])
 
 
@@ -74,10 +106,12 @@ def delayed_snapshot(stage: Stage) -> None:
     The store cannot show this mistake, because it refuses a `put` request that it has already executed.
     """
     service, cluster = service_on(stage), stage.cluster
+    disk = cluster.coordinator.disk("0")
     for hold in each_place(stage, package=_SERVICE, seconds=_SNAPSHOT_DELAY):
         stage.elect(0, [1, 2])
         stage.turn(0, [1])
         with hold.catching():
+            earlier_snapshot = disk.durable.snapshot
             first = _write_until_caught(service, hold)
         resumes_at = cluster.now + _SNAPSHOT_DELAY
         # This request may start a snapshot too. That thread still waits while server 2 receives the first snapshot.
@@ -85,6 +119,8 @@ def delayed_snapshot(stage: Stage) -> None:
         second = service.begin()
         stage.wait_for(resumes_at)
         stage.send([1, 2], rounds=3)
+        is_sent = disk.durable.snapshot != earlier_snapshot and stage.witness.has_answered_a_snapshot(2)
+        stage.aim("server 2 gets a snapshot that was taken around a held thread", hold.has_caught and is_sent)
         hold.release()
         service.finish(first, second)
         stage.catch_up([1, 2])
@@ -117,6 +153,8 @@ def delayed_restore(stage: Stage) -> None:
         with hold.catching():
             stage.send([0, 2])
             stage.linger()
+        # A reader that restores the snapshot itself, without a lock, has no place at which it could be held.
+        stage.aim("a snapshot arrives while threads may be held", stage.witness.has_answered_a_snapshot(0))
         service.write([0, 2])
         stage.send([0, 2], rounds=1)
         stage.linger()

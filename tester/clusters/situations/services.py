@@ -54,6 +54,10 @@ class Service(ABC):
     def finish_replaced(self, call: Task) -> None:
         """Checks a call from `begin_alone` at server 0, which has since been sent another entry for its index."""
 
+    @abstractmethod
+    def is_waiting(self, call: Task) -> bool:
+        """Whether the server has not answered `call` yet."""
+
     def finish_promptly(self, *calls: Task) -> None:
         """Like `finish`, for calls at a leader that nothing hinders any more."""
         self.finish(*calls)
@@ -95,7 +99,7 @@ class CounterService(Service):
 
     def begin(self) -> Task:
         cluster = self._cluster
-        term = cluster.rafts[0].trace.servers[str(self.stage.actor)].sent_term
+        term = self.stage.shown_term(self.stage.actor)
         call = cluster.spawn(cluster.server(self.stage.actor).submit_surely, "inc")
         self._began[call] = _Beginning(cluster.now, term, len(self._values))
         cluster.sleep(MOMENT)
@@ -131,6 +135,9 @@ class CounterService(Service):
     def begin_alone(self) -> Task:
         self.stage.turn(self.stage.actor, [])
         return self.begin()
+
+    def is_waiting(self, call: Task) -> bool:
+        return not call.done
 
     def finish_replaced(self, call: Task) -> None:
         self.stage.until(lambda: call.done, "the old leader's submit returns")
@@ -237,6 +244,9 @@ class StoreService(Service):
         self.stage.linger()
         self._cluster.network.heal()
         return call
+
+    def is_waiting(self, call: Task) -> bool:
+        return not self.stage.has_answered(self._clerks[call].name)
 
     def resume(self, call: Task) -> None:
         self._cluster.network.resume(self._clerks[call].name)

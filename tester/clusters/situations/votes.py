@@ -15,11 +15,13 @@ def rival_candidates(stage: Stage) -> None:
     for loser in (1, 2):
         stage.campaign(loser, range(5), requests(HOLD, VOTE))
     stage.elect(0, [3, 4])
+    stage.aim("three candidates share a term", stage.shown_term(0) == stage.shown_term(1) == stage.shown_term(2))
     stage.release(2, [3, 4])
     stage.send([2, 3], rounds=1)
     stage.may_restart(0, 2, 3, 4)
     stage.turn(1, range(5))
-    stage.release(1)  # two forgotten votes make server 1 the second leader of the term
+    # Two forgotten votes make server 1 the second leader of the term.
+    stage.release(1, aim="the voters answer a second candidate")
     stage.term(1)  # the judge checks the role that it reports
     stage.linger()
 
@@ -27,18 +29,21 @@ def rival_candidates(stage: Stage) -> None:
 @situation("delivers votes after their election has ended", servers=5)
 def old_votes(stage: Stage) -> None:
     """Checks that votes count only in their own term, only once for each voter, and only for a candidate."""
-    stage.campaign(0, range(5), replies(HOLD, VOTE))
+    # The old votes and the new ones come from different servers, because a design may have one thread for each peer.
+    stage.campaign(0, range(5), only_to([3, 4], VOTE), replies(HOLD, VOTE))
     for voter in (1, 2):  # each of these elections brings one vote
         stage.campaign(0, [])  # or else a repeated request would bring a second vote in the previous term
-        stage.campaign(0, range(5), only_to(voter, VOTE))
-    stage.release(0, [1, 2])
+        stage.campaign(0, range(5), only_to([voter], VOTE))
+    stage.release(0, aim="a candidate handles the votes of its earlier election")
     stage.linger()
     while stage.term(3) < stage.term(0) - 1:
         stage.campaign(3, [])
     stage.elect(3, [1, 4])  # in the term of server 0, which must not have won it
+    stage.campaign(0, range(5), replies(HOLD, VOTE))
+    stage.await_held()
     stage.elect(2, range(5))
     stage.turn(0, range(5))
-    stage.release(0)
+    stage.release(0, aim="a follower handles the votes of its earlier election")
     stage.linger()
 
 
@@ -51,8 +56,8 @@ def old_terms(stage: Stage) -> None:
     stage.elect(2, [0])
     stage.send([1], rounds=1)  # server 1 is now in the new term, without a vote
     stage.may_restart(1)
-    stage.release(1)
-    stage.release(0)
+    stage.release(1, aim="the new leader answers a heartbeat of an old term")
+    stage.release(0, aim="the servers answer a vote request of an old term")
 
 
 @situation("deposes a leader with a reply, and then delivers a rival's request from the leader's term")
@@ -60,11 +65,13 @@ def deposed_by_a_reply(stage: Stage) -> None:
     """Checks that the leader does not give up its vote for itself while it stays in its term."""
     stage.campaign(1, [0], requests(HOLD, VOTE))
     stage.elect(0, [2])
+    stage.aim("two candidates share a term", stage.shown_term(0) == stage.shown_term(1))
     stage.send([2], rounds=1)
     stage.campaign(2, [])
     stage.turn(0, [2])
-    stage.linger()  # server 2 refuses the next heartbeat
+    stage.linger()
+    stage.aim("server 2 refuses a heartbeat", stage.witness.has_refused(2))
     stage.may_restart(0)
     stage.turn(1, [0, 2])
-    stage.release(1)
+    stage.release(1, aim="the deposed leader answers its rival")
     stage.term(1)  # the judge checks the role that it reports
