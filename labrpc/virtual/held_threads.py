@@ -64,6 +64,8 @@ class HeldThreads:
             return False
         if self._package:
             return any(site.startswith(f"{self._package}/") for site in stack)
+        if thread.runs_loop:  # nor could a server that runs on this event loop
+            return False
         return not thread.name.startswith(CALL)  # the test could not go on
 
     def _joins(self, place: Hashable, now: int) -> bool:

@@ -152,25 +152,20 @@ class MapReduceCluster(ClassCluster):
         last_method = "Storage.begin_write" if crashes else "Storage.end_write"
         is_watching = True
 
-        def stop() -> None:
-            if not self.coordinator.is_up(worker):
-                return
-            if crashes:
-                self.crash(worker, before_effect=1)
-            else:
-                self.network.pause(worker)
-
         def on_request(sent: Sent) -> None:
             nonlocal is_watching
             if is_watching and (sent.source, sent.method) == (worker, last_method):
                 is_watching = False
-                self.coordinator.clock.at(self.coordinator.now, stop)
+                self.coordinator.clock.at(self.coordinator.now, self.network.pause, worker)
 
         self.journal.subscribe(on_request, [Sent])
         self.network.resume(worker)
-        self.wait_until(lambda: not is_watching, within=_WRITE_PATIENCE)
+        is_paused = self.wait_until(lambda: not is_watching, within=_WRITE_PATIENCE)
         is_watching = False
         self.sleep(_STORAGE_TIME)
+        if crashes and is_paused:
+            self.crash(worker, before_effect=1)
+            self.network.resume(worker)
 
     def wait_for_job(self) -> None:
         """Waits until the coordinator reports that the job is done.

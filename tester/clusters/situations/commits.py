@@ -65,16 +65,16 @@ def minority(stage: Stage) -> None:
     stage.agree([3, 4])
 
 
-@situation("elects a leader again after its acknowledged entries were replaced", servers=5)
+@situation("pauses a thread that has got a reply, and resumes it when its server leads again", servers=5)
 def earlier_leadership(stage: Stage) -> None:
-    """Checks that neither the `match_index` nor a late reply from the leader's earlier term counts."""
+    """Checks that neither the `match_index` nor a reply from the earlier term counts once the entries are replaced."""
     stage.lead(0, range(5))
     stage.send(range(5), rounds=1)
-    stage.keep_alone(3)
-    stage.send([1], rounds=1)
+    index = stage.keep_alone(3)
+    stage.replicate(1, index)
     index = stage.keep_alone(1)
-    stage.send([1], replies(HOLD, APPEND), rounds=1)
-    stage.aim("a held reply acknowledges the entries", stage.witness.acknowledgements(1, index) > 0)
+    has_entries = stage.replicate(1, index, stage.acknowledgements(HOLD, index))
+    stage.aim("a held reply acknowledges the entries", has_entries)
     stage.elect(4, [2, 3])
     stage.agree([0, 2, 3])
     stage.elect(0, [2, 3, 4])

@@ -81,8 +81,9 @@ def reused_result(stage: Stage) -> None:
         lost = [service.begin_alone() for _ in range(2)]
         with hold.catching():
             stage.linger()  # a call that polls is held while its server still leads
+        stage.aim("a thread is held while calls wait", hold.has_caught)
         if not hold.has_caught:
-            continue  # that was the last round
+            return
         stage.elect(1, [2])
         service.write([2])
         stage.send([0], rounds=2)  # server 0 loses both entries, and gets one other

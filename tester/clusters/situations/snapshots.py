@@ -38,10 +38,10 @@ def snapshot_of_a_prefix(stage: Stage) -> None:
     stage.elect(0, range(5))
     stage.send(range(5), rounds=1)
     stage.keep_alone(SNAPSHOT_AT)
-    stage.send([4], replies(DROP, APPEND))
+    stage.replicate(4, SNAPSHOT_AT, stage.acknowledgements(DROP, 1))
     index = stage.keep_alone(2)
-    stage.send([1], replies(DROP, APPEND))
-    stage.aim("the follower has entries after the snapshot", stage.witness.acknowledgements(1, index) > 0)
+    has_entries = stage.replicate(1, index, stage.acknowledgements(DROP, 1))
+    stage.aim("the follower has entries after the snapshot", has_entries)
     stage.turn(0, [2, 3])
     _await_snapshot(stage, 0)
     stage.turn(0, [1], requests(DROP, APPEND), requests(HOLD, INSTALL))
@@ -63,11 +63,11 @@ def snapshot_before_an_acknowledgement(stage: Stage) -> None:
     stage.elect(0, range(5))
     stage.send(range(5), rounds=1)
     stage.keep_alone(SNAPSHOT_AT)
-    stage.send([4], replies(HOLD, APPEND), rounds=1)
+    stage.replicate(4, SNAPSHOT_AT, stage.acknowledgements(HOLD, 1))
     index = stage.keep_alone(2)
-    stage.send([1], replies(HOLD, APPEND), rounds=1)
-    stage.aim("the follower has entries after the snapshot", stage.witness.acknowledgements(1, index) > 0)
-    stage.send([2])
+    has_entries = stage.replicate(1, index, stage.acknowledgements(HOLD, 1))
+    stage.aim("the follower has entries after the snapshot", has_entries)
+    stage.replicate(2, index)
     stage.release(0, [4], aim="the leader handles the acknowledgement that commits the snapshot's entries")
     stage.linger()
     stage.send([1], requests(DROP, APPEND), requests(HOLD, INSTALL), rounds=1)
@@ -101,10 +101,11 @@ def old_snapshot(stage: Stage) -> None:
 
 
 def _commit_without_replies(stage: Stage) -> None:
-    """Commits the entries of a first snapshot, and sends them to servers 1 and 2, whose replies are lost."""
-    stage.keep_alone(SNAPSHOT_AT + 1)
-    stage.send([3, 4], rounds=1)
-    stage.turn(0, [1, 2], replies(DROP, APPEND))
+    """Commits the entries of a first snapshot, and sends them to servers 1 and 2, whose acknowledgements are lost."""
+    index = stage.keep_alone(SNAPSHOT_AT + 1)
+    for server in (3, 4):
+        stage.replicate(server, index)
+    stage.turn(0, [1, 2], stage.acknowledgements(DROP, 1))
 
 
 @situation("sends a follower entries that begin inside its snapshot", servers=5, compacting=(1,))
@@ -258,6 +259,8 @@ def restart_after_a_snapshot(stage: Stage) -> None:
     stage.crash_before_the_disk(2)
     stage.slow_down_disk(2, 0)
     stage.end_faults()
+    # If a design has messages of its own, the judge can tell that a follower is behind only once it has answered.
+    stage.cluster.wait_until(lambda: stage.has_applied(2, SNAPSHOT_AT + 1), within=1)
     converge(stage.cluster)
     stage.aim("the leader stays the same", stage.shown_term(2) == term)
 

@@ -33,7 +33,7 @@ def old_votes(stage: Stage) -> None:
     stage.campaign(0, range(5), only_to([3, 4], VOTE), replies(HOLD, VOTE))
     for voter in (1, 2):  # each of these elections brings one vote
         stage.campaign(0, [])  # or else a repeated request would bring a second vote in the previous term
-        stage.campaign(0, range(5), only_to([voter], VOTE))
+        stage.campaign(0, [1, 2], only_to([voter], VOTE))
     stage.release(0, aim="a candidate handles the votes of its earlier election")
     stage.linger()
     while stage.term(3) < stage.term(0) - 1:

@@ -1,4 +1,4 @@
-"""Records what the servers do in one turn of a script, so that the script can tell whether it has reached its aim."""
+"""Records what the servers do in one turn of a script, so that the script can tell how far it has got."""
 
 from __future__ import annotations
 
@@ -43,6 +43,14 @@ class Witness(TraceListener):
     def acknowledgements(self, server: int, index: int) -> int:
         """Counts the accepted requests after which the log of `server` matches the leader's up to `index`."""
         return sum(append.accepted and append.last >= index for append in self.answered_by(server))
+
+    def has_acknowledged(self, message: int, index: int) -> bool:
+        """Whether the message with this number, which has just been sent, is a reply that acknowledges `index`."""
+        if not self._appends:
+            return False
+        append = self._appends[-1]
+        is_its_reply = append.reply is not None and append.reply.number == message
+        return is_its_reply and append.accepted and not append.is_snapshot and append.last >= index
 
     def has_refused(self, server: int) -> bool:
         return any(append.is_refused for append in self.answered_by(server))

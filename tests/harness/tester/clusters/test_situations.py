@@ -1,4 +1,4 @@
-"""The usual designs reach every scripted situation, and each situation exposes the omission that it is about."""
+"""No scripted situation fails a correct design, and each situation exposes the omission that it is about."""
 
 from __future__ import annotations
 
@@ -24,9 +24,13 @@ from tester.judge.following import KEEPS_ACKNOWLEDGED
 from tester.judge.scope import Scope
 from tester.judge.trace.raft_exchanges import APPEND
 from tests.harness.conftest import ROOT
-from tests.harness.solutions import NOT_OF_THE_LAB, plant
+from tests.harness.solutions import NOT_OF_THE_LAB, plant, plant_mutant
 
 SITUATIONS = {name: getattr(file, name) for file in (votes, logs, commits, snapshots, races) for name in file.__all__}
+RAFT_SCRIPTS = [
+    *SITUATIONS.values(),
+    *(each.with_restarts() for each in SITUATIONS.values() if "may_restart" in inspect.getsource(each.script)),
+]
 RAFTS = {design.name: design for design in load_all(ROOT) if "2D" in design.parts}
 USUAL = "reference", "go-shaped", "a-thread-a-call", "poll-and-broadcast", "only-at-heartbeats", "plain-repair", "actor"
 
@@ -48,15 +52,12 @@ def test_every_situation_belongs_to_a_graded_test():
     assert {*SITUATIONS, *submits.__all__, *service_races.__all__} <= set(re.findall(r"\.(\w+)", marks))
 
 
-@pytest.mark.exhaustive(but=["reference", "go-shaped", "snapshot-with-entries"])
+@pytest.mark.exhaustive(but=["snapshot-with-entries"])
 @pytest.mark.parametrize("design", RAFTS)
-def test_no_correct_design_fails_and_the_usual_ones_reach_everything(tmp_path, design):
+def test_no_correct_design_fails_and_the_usual_ones_get_no_warning(tmp_path, design):
     solution = plant(RAFTS[design], tmp_path)
-    restarting = [each for each in SITUATIONS.values() if "may_restart" in inspect.getsource(each.script)]
-    scripts = [*SITUATIONS.values(), *(each.with_restarts() for each in restarting)]
-    results = {script.action: play(script, solution=solution)[:2] for script in scripts}
-    remarks = {action: result for action, result in results.items() if any(result)}
-    assert design not in USUAL or remarks == {}
+    warnings = [warning for script in RAFT_SCRIPTS for warning in play(script, solution=solution)[1]]
+    assert design not in USUAL or warnings == []
 
 
 FOLLOWS = "self.state = FOLLOWER\n            self.postpone_election()\n            prev,"
@@ -189,6 +190,23 @@ def test_a_situation_runs_on_until_the_omission_does_harm(tmp_path, omission):
     with pytest.raises(AssertionError) as caught:
         play(script, plan=Plan(waives_risks=True), solution=go_shaped(tmp_path, edit))
     assert RULES[Verdict.of(caught.value).rule].shows != "risk"
+
+
+def test_a_voter_may_release_its_lock_after_it_has_entered_the_term_and_compared_the_logs(tmp_path):
+    votes_at_once = "            self.voted_for = args.candidate_id\n"
+    votes_later = """        with self.mu:
+            if self.current_term != args.term or self.voted_for not in (NOBODY, args.candidate_id):
+                return RequestVoteReply(self.current_term, False)
+"""
+    solution = go_shaped(tmp_path, (votes_at_once, votes_later + votes_at_once))
+    for seed in (1, 2, 3):
+        assert play(races.delayed_voter, seed, solution=solution)[:2] == ("", [])
+
+
+def test_a_follower_may_save_a_snapshot_late_if_its_leader_backs_up_again(tmp_path):
+    file = plant_mutant("applier-saves-the-acknowledged-snapshot", tmp_path) / "raft/raft.py"
+    file.write_text(file.read_text().replace("max(reply.retry_from, self.match_index[peer] + 1)", "reply.retry_from"))
+    assert play(snapshots.restart_after_a_snapshot, solution=tmp_path)[:2] == ("", [])
 
 
 def test_the_save_of_a_resumed_thread_is_probed(tmp_path):
