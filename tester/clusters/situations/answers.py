@@ -23,7 +23,7 @@ _CALL_TIME = 0.00001
 def repeated_vote_request(stage: Stage) -> None:
     """Checks that the voter grants the vote again (Fig. 2, RequestVote receiver 2)."""
     stage.campaign(0, [1], requests(COPY, VOTE), replies(DROP, VOTE))
-    stage.release(0)
+    stage.release(0, aim="the voter answers the same request again")
     stage.campaign(2, [1])  # the reply shows the judge that the voter is still in the same term
 
 
@@ -36,7 +36,8 @@ def rival_asks_the_leader(stage: Stage) -> None:
     stage.turn(0, [1, 2])
     for follower in (1, 2):  # the time limit of a handler applies only while no clock is slow
         set_slow(cluster, follower, False)
-    stage.release(1)
+    stage.aim("two candidates share a term", stage.shown_term(0) == stage.shown_term(1))
+    stage.release(1, aim="the leader answers its rival")
     demand_answers(cluster, cluster.coordinator.messages)
 
 
@@ -49,6 +50,7 @@ def delayed_get_state(stage: Stage) -> None:
     for new_leader in (0, 1):
         calls = _begin_paused_calls(stage)
         _replace_the_leader(stage, new_leader)
+        stage.aim("a call is paused while its server's role changes", not all(call.done for call in calls))
         _finish_calls(stage, calls)
 
 

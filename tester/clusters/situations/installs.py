@@ -30,7 +30,7 @@ def overtaken_snapshot(stage: Stage) -> None:
     _send_only_the_snapshot(stage, requests(COPY, INSTALL))
     index = _compact_without_server_2(stage, SNAPSHOT_INTERVAL)
     _send_only_the_snapshot(stage)
-    stage.release(0)
+    stage.release(0, aim="the follower answers the older snapshot")
     _demand_catching_up(stage, index)
 
 

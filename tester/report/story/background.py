@@ -7,7 +7,7 @@ from collections.abc import Collection, Iterator, Sequence
 from itertools import pairwise
 
 from labrpc.base.host_names import group_of
-from labrpc.virtual.held_threads import STALL_TAG
+from labrpc.virtual.held_threads import HELD_CALL_TAG, STALL_TAG
 from tester.base.text import listed
 from tester.judge.trace.faults import HOLD, POWER_LOSS
 from tester.judge.trace.message_text import kind_of
@@ -20,8 +20,10 @@ from tester.report.story.draft import Draft
 from tester.report.story.events import ARROWS, Kind, StoryEvent, in_order
 from tester.report.story.roles import RoleChange
 
-__all__ = ["add_faults", "add_held_threads", "add_roles", "folds", "move_overtaken_arrows"]
+__all__ = ["add_faults", "add_held_threads", "add_release_of", "add_roles", "folds", "move_overtaken_arrows"]
 
+_RETURN_NS = 1_000_000
+"""A call returns within this time of the arrival of its reply."""
 _FOLDED_NS = 250_000_000
 """A longer time between two events gets a row of its own."""
 
@@ -148,22 +150,36 @@ def _remove_replaced_ends(draft: Draft) -> None:
 
 
 def add_held_threads(draft: Draft, links: Sequence[Link]) -> None:
-    """Adds where the test's last hold has stopped threads, and when they continued.
-
-    If one of `links` shows what such a thread did next, and has no event yet, the release gets the call's number.
-    """
+    """Adds where the test's last hold has stopped threads, and when they continued."""
     waits = _waits_of_the_last_hold(draft)
-    number_by_time = {link.released_at: number for number, link in enumerate(links, 1)}
-    used_numbers = {event.call for event in draft.events}
+    release_times = {link.released_at for link in links}
     # All threads wait at the same line. If the code of none is shown, the first stands for all.
-    for wait in [wait for wait in waits if wait.end in number_by_time] or waits[:1]:
+    for wait in [wait for wait in waits if wait.end in release_times] or waits[:1]:
         draft.add(StoryEvent(Kind.FAULT, wait.start, wait.order, wait.lane, wait.text))
-        if wait.ended_by == "code" and wait.end_order <= draft.last:
-            release = draft.add(
-                StoryEvent(Kind.FAULT, wait.end, wait.end_order, wait.lane, "the held thread continues")
-            )
-            if (number := number_by_time.get(wait.end, 0)) not in used_numbers:
-                release.call = number
+        _add_release(draft, wait)
+    _add_held_calls(draft)
+
+
+def add_release_of(draft: Draft, link: Link) -> StoryEvent | None:
+    """If `link` shows what a held thread did next, adds the end of that hold."""
+    waits = (wait for wait in _waits_of_the_last_hold(draft) if wait.end == link.released_at)
+    return next((_add_release(draft, wait) for wait in waits), None)
+
+
+def _add_release(draft: Draft, wait: Interval) -> StoryEvent | None:
+    if wait.ended_by != "code" or wait.end_order > draft.last:
+        return None
+    return draft.add(StoryEvent(Kind.FAULT, wait.end, wait.end_order, wait.lane, "the held thread continues"))
+
+
+def _add_held_calls(draft: Draft) -> None:
+    """If a late reply in the story reaches a held thread, says so, or the call would seem to ignore its timeout."""
+    returns = [note for note in draft.trace.notes if note.topic == HELD_CALL_TAG and note.order <= draft.last]
+    for arrow in (event for event in draft.events if event.kind == Kind.LATE and returns):
+        reply = draft.element(arrow.order)
+        following = next((note for note in returns if note.host == arrow.target and note.order > arrow.order), None)
+        if isinstance(reply, Message) and reply.reply_to and following and following.at - arrow.at < _RETURN_NS:
+            draft.add_event(following.order)
 
 
 def _waits_of_the_last_hold(draft: Draft) -> list[Interval]:

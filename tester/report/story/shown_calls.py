@@ -13,6 +13,7 @@ from labrpc.base.host_names import is_clerk
 from tester.judge.trace.run_elements import Message, Note
 from tester.report.causes.chain import Link
 from tester.report.causes.find_causes import Causes
+from tester.report.story.background import add_release_of
 from tester.report.story.draft import Draft
 from tester.report.story.events import Kind, StoryEvent
 from tester.report.story.labels import Detail, label
@@ -46,6 +47,9 @@ def add_shown_calls(draft: Draft, causes: Causes) -> dict[int, str]:
 
 def _run_of(draft: Draft, link: Link) -> StoryEvent:
     """Adds a row for a call that has no event of its own. Two such calls may run in the same instant."""
+    release = add_release_of(draft, link)
+    if release is not None and not release.call:
+        return release
     event = draft.note(Kind.ACTION, link.at, link.host, f"runs {link.name}()")
     while event.call:
         event = draft.note(Kind.ACTION, link.at, link.host, f"{event.text} again")

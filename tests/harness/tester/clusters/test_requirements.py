@@ -12,8 +12,8 @@ from tester.judge.election_timers import STARTS_AS_FOLLOWER
 from tester.judge.elections import TRUE_ROLE
 from tester.judge.graded_rules import RIGHT_COUNT, SENDS_AGAIN
 from tester.judge.progress import APPLIED_IN_TIME
-from tests.harness.solutions import plant, plant_mutant
-from tests.harness.tester.clusters.test_situations import RAFTS, USUAL, go_shaped, play
+from tests.harness.solutions import plant_mutant
+from tests.harness.tester.clusters.test_situations import go_shaped, play
 from tests.harness.tester.judge.test_cost_of_habits import outcome
 from tests.harness.verdicts import breaks
 
@@ -34,17 +34,6 @@ MUTANTS = [
 def test_a_harmful_violation_fails_with_every_seed(tmp_path, mutant, test, rule, seed):
     broken_rule, _ = outcome(plant_mutant(mutant, tmp_path), test, seed)
     assert broken_rule == rule.name
-
-
-@pytest.mark.exhaustive(but=["reference", "go-shaped"])
-@pytest.mark.parametrize("design", RAFTS)
-def test_no_correct_design_fails_and_the_usual_ones_reach_the_end(tmp_path, design):
-    solution = plant(RAFTS[design], tmp_path)
-    scripts = [getattr(file, name) for file in (answers, installs) for name in file.__all__]
-
-    missed_steps = [play(script, solution=solution)[0] for script in scripts]
-
-    assert design not in USUAL or not any(missed_steps)
 
 
 def test_a_role_that_is_read_before_the_term_is_noticed(tmp_path):

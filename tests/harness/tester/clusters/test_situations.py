@@ -12,7 +12,7 @@ from labrpc.base.code_rules import CALLS_RETURN
 from labrpc.base.verdict import RULES, Verdict
 from labrpc.wire.journal import Faulted
 from tester.clusters.run import Options, Plan, Run
-from tester.clusters.situations import commits, logs, races, service_races, snapshots, submits, votes
+from tester.clusters.situations import answers, commits, installs, logs, races, service_races, snapshots, submits, votes
 from tester.clusters.situations.situation import situation
 from tester.clusters.situations.stage import _MOST_HELD, COPY, HOLD, requests
 from tester.clusters.storm.small_scenario import SMALL
@@ -26,7 +26,8 @@ from tester.judge.trace.raft_exchanges import APPEND
 from tests.harness.conftest import ROOT
 from tests.harness.solutions import NOT_OF_THE_LAB, plant, plant_mutant
 
-SITUATIONS = {name: getattr(file, name) for file in (votes, logs, commits, snapshots, races) for name in file.__all__}
+FILES = votes, answers, logs, commits, snapshots, installs, races
+SITUATIONS = {name: getattr(file, name) for file in FILES for name in file.__all__}
 RAFT_SCRIPTS = [
     *SITUATIONS.values(),
     *(each.with_restarts() for each in SITUATIONS.values() if "may_restart" in inspect.getsource(each.script)),

@@ -7,7 +7,7 @@ from types import SimpleNamespace
 import pytest
 
 from tester.clusters.run import Options, Run
-from tester.clusters.situations import service_races
+from tester.clusters.situations import commits, service_races
 from tester.engine.attempt import attempt
 from tester.report.failures.evidence import Evidence
 from tester.report.failures.report import Report
@@ -64,3 +64,14 @@ def test_the_line_and_the_end_of_a_hold_that_times_out_need_no_recording(tmp_pat
     file, line = hold.text.split()[-1].split(":")
     assert (solution / file).read_text().splitlines()[int(line) - 1].strip() == "with self.mu:"
     assert release.at - hold.at == pytest.approx(1e9, abs=1e6)
+
+
+@pytest.mark.slow
+def test_a_call_that_outlasts_its_timeout_has_a_row_for_its_held_thread(tmp_path):
+    solution = plant_mutant("old-acknowledgement-within-the-timeout", tmp_path)
+
+    report = report_of_situation(commits.earlier_leadership, solution)
+
+    [row] = [row for row in report.story.events if row.text.startswith("[held call]")]
+    file, line = row.text.split()[-1].split(":")
+    assert '.call("Raft.append_entries"' in (solution / file).read_text().splitlines()[int(line) - 1]
