@@ -139,7 +139,9 @@ class MapReduceCluster(ClassCluster):
         while not self.wait_until(lambda: worker in self.began[function], within=1):
             if (is_done := self.is_done()) or self.now >= deadline:
                 when = "before done() was True" if is_done else f"within {PATIENCE:g} s"
-                text = f"{host_title(worker)} has not called {function} {when}, though no other worker is available"
+                text = (
+                    f"{host_title(worker)} has not called {function} {when}, though the test expects it to get a task"
+                )
                 with self.examining(latest(Sent, source="coordinator", target=worker), latest_request(by=worker)):
                     raise TASKS_GO_ON.failed(text + self._who_is_gone(), worker)
 

@@ -21,7 +21,7 @@ _MOST_REQUESTS = 12
 """Every service takes a snapshot within this many requests, even if it counts entries instead of bytes."""
 
 
-@situation("pauses a thread of the leader's service, and resumes it after its request is committed", cluster=RSMCluster)
+@situation("pauses a thread of the leader's service, and resumes it after a further request", cluster=RSMCluster)
 def delayed_request(stage: Stage) -> None:
     """Checks that a call gets its own result, even if the reader overtakes it and executes a further request."""
     service = service_on(stage)

@@ -1,9 +1,9 @@
 """Says what an executed statement came to, in a text that stands beside the statement.
 
-    if prev > self.last():                        false: 0 > 2
-    place = prev + 1 - self.snap_index            1
-    self.log = self.log[:place] + entries         3 items → 1
-    return AppendReply(self.term, False)          term=1, success=False
+    if place > self.length():                     false: 0 > 2
+    end = place + 1                               1
+    self.items = self.items[:end]                 3 items → 1
+    return Answer(self.epoch, False)              epoch=1, success=False
 
 A condition is repeated with its values, as pytest explains an `assert`. All values come from the recording, and nothing
 is evaluated again. An operand that the run has skipped, as in `False and …`, is written as an ellipsis.

@@ -1,8 +1,8 @@
 """Draws the calls that led to a failure. Each has the number that its row has in the sequence diagram.
 
     [2] server 1: append_entries() answers server 0  raft/raft.py:195; as in [1] up to line 203
-        204 if prev > self.last():                  true: 4 > 0
-      ► 205   return Reply(self.term, False)        term=1, success=False
+        204 if place > self.length():               true: 4 > 0
+      ► 205   return Answer(self.epoch, False)      epoch=1, success=False
 
 `►` marks the statement that made the call's row. Values that do not fit beside their statement stand below it.
 """

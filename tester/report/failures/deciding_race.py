@@ -25,7 +25,19 @@ def deciding_race(causes: Causes, races: Sequence[Race]) -> Race | None:
     for statement in causes.influences:
         for race in races:
             if any(_is_near(access, race, statement, calls) for access in _unlocked_accesses(race, statement)):
-                return race
+                return _lost_update_of(race, races, causes.influences) or race
+    return None
+
+
+def _lost_update_of(nearest: Race, races: Sequence[Race], influences: Sequence[Influence]) -> Race | None:
+    """Finds a read of the same variable that its function writes back later. A read after that only sees the damage."""
+    sites = {site for statement in influences if statement.host == nearest.host for site in statement.sites}
+    for race in races:
+        read, write = sorted((race.first, race.second), key=lambda access: access.writes)
+        is_an_update = not read.writes and read.function == write.function and read.line < write.line
+        is_alike = (race.host, race.variable) == (nearest.host, nearest.variable)
+        if is_alike and is_an_update and not read.locks and read.site in sites:
+            return race
     return None
 
 

@@ -108,7 +108,7 @@ def _add_elections(draft: Draft) -> None:
         return
     heard = [vote for vote in votes if vote.message.arrivals] or votes
     _add_ballots(draft, _one_election(draft, heard), votes)
-    _count_elections(draft, heard, last_request=votes[-1].message)
+    _count_elections(draft, votes)
 
 
 def _one_election(draft: Draft, votes: Sequence[Vote]) -> list[Vote]:
@@ -120,8 +120,9 @@ def _one_election(draft: Draft, votes: Sequence[Vote]) -> list[Vote]:
     return [vote for vote in votes if vote.term == term]
 
 
-def _count_elections(draft: Draft, votes: Sequence[Vote], last_request: Message) -> None:
+def _count_elections(draft: Draft, votes: Sequence[Vote]) -> None:
     terms = {vote.term for vote in votes}
+    last_request = votes[-1].message
     if len(terms) >= _FEWEST_ROUNDS:
         won = terms.intersection(span.term for span in _leaderships(draft))
         outcome = f"a server acts as leader in {len(won)} of them" if won else "no server acts as their leader"

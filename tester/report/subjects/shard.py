@@ -29,19 +29,21 @@ class Shard(Subject):
         self._steps = [each for each in case.exchanges if each.move and each.move.shard == shard]
         puts = [each for each in case.exchanges if each.is_successful_put and each.asked.get("key") == key]
         self._last_puts = puts[-1:]
+        self._last_reads = _last_reads_of_configurations(case)
 
     def touches(self, exchange: Exchange) -> bool:
         if exchange.move is not None:
             return exchange.move.shard == self.shard
         is_own = exchange.call in self.case.calls[:1] and bool(exchange.group)
-        return is_own or is_stored(exchange) or exchange in self._last_puts
+        return is_own or is_stored(exchange) or exchange in (*self._last_puts, *self._last_reads)
 
     def last_right(self) -> int:
         newest = max((step.asked["number"] for step in self._steps), default=0)
         last_move = [step for step in self._steps if step.asked["number"] == newest]
         # A shard that should have moved has no steps, but a configuration has been stored.
         first_exchanges = last_move[:1] or list(filter(is_stored, self.touching))[-1:]
-        return min([self.case.start, *(each.call.order for each in first_exchanges if each.call)])
+        beginnings = [each.call.order for each in first_exchanges if each.call]
+        return min([self.case.start, *beginnings, *(read.order for read in self._last_reads)])
 
     def is_central(self, exchange: Exchange) -> bool:
         return not is_stored(exchange)
@@ -110,3 +112,12 @@ class Shard(Subject):
                     )
                     return Clue(text, (put.request.order,), (put.sender,))
         return None
+
+
+def _last_reads_of_configurations(case: Case) -> list[Exchange]:
+    """Returns what a waiting client or a blamed controller has last read of each key, since it acts on that."""
+    if not case.calls or not (case.is_waiting or case.calls[0].name in ("change_to", "recover")):
+        return []
+    gets = (each for each in case.exchanges if each.sender == case.calls[0].host and each.name == "get")
+    reads = (get for get in gets if not get.group and get.reply is not None and get.reply.arrivals)
+    return list({repr(read.asked.get("key")): read for read in reads}.values())

@@ -48,6 +48,8 @@ _GUTTER = 8
 """The width of the column of times."""
 _LEAST_STEP, _MOST_STEP = 18, 34
 """The width that a wide lane has on average. At the least, "candidate, term 2" fits above each lane."""
+_LEAST_STEP_WITHOUT_ROLES = 15
+"""The lanes of a sharded store have only their titles, of which "configurations" is the longest."""
 _LEAST_GAP, _USUAL_GAP = 14, 24
 """The distance between two lanes of a story, if no text between them needs more."""
 _FEWEST_WIDE_LANES = 3
@@ -74,7 +76,8 @@ _BREAKS = (
 
 def diagram_lines(story: Story, width: int) -> Iterator[Text]:
     """Draws a short story. Its labels stand on the arrows, even if some hosts must share a lane for that."""
-    most = (width - _GUTTER) // _LEAST_STEP
+    has_titles = any(lane.title for lane in story.lanes)
+    most = (width - _GUTTER) // (_LEAST_STEP_WITHOUT_ROLES if has_titles else _LEAST_STEP)
     if most < min(len(story.lanes), _FEWEST_WIDE_LANES):
         return _Narrow(story, width).lines()
     layout = Layout(story, most)

@@ -40,6 +40,13 @@ def test_a_server_that_keeps_refusing_what_fits_is_named(previous):
         refuse(wire, 1, 100, previous)
 
 
+def test_a_request_with_a_term_for_index_0_is_not_said_to_match():
+    wire = LogWire()
+    refuse(wire, 10, 100, (0, 2))
+    with breaks(FOLLOWS, 1, term=2):
+        refuse(wire, 1, 100, (0, 2))
+
+
 def test_what_a_server_has_acknowledged_to_an_earlier_leader_still_fits():
     wire = follower_with_two_entries()
     refuse(wire, 11, 100, term=3)

@@ -63,6 +63,9 @@ def test_a_racing_count_of_calls_is_no_clue_and_does_not_hide_the_racing_store(g
 
     assert [race.variable for race in report.races] == [listed]
     assert [race.variable for race in report.remarks.races] == clues
+    for race in report.remarks.races:
+        statements = {COUNTER.splitlines()[access.line - 1].strip() for access in (race.first, race.second)}
+        assert statements == {"total = self.total", "self.total = total + amount"}
 
 
 def test_a_read_that_only_chooses_a_pause_is_no_clue(tmp_path):

@@ -100,6 +100,14 @@ def test_a_lost_write_leads_to_the_clerk_that_resolved_the_lock(report_of):
     assert [column.title for column in Layout(story, 7).columns if column.is_a_group] == ["group 1", "group 2"]
 
 
+@pytest.mark.slow
+def test_a_blamed_controller_is_shown_with_the_configurations_that_it_has_read(report_of):
+    report = report_of("current-read-before-next")
+
+    reads = [row for row in rows_with(report.story, "get '") if report.verdict.hosts[0] in row.hosts]
+    assert [row.text.partition(":")[0] for row in reads] == ["get 'current'", "get 'next'"]
+
+
 @pytest.mark.exhaustive
 def test_a_long_wait_shows_the_code_of_the_move_before_it(report_of):
     report = report_of("parallel-installs-share-a-number")
