@@ -1,6 +1,6 @@
 """Draws the README's picture: the report of the demo's failure, as pytest prints it in a terminal with colours.
 
-python docs/figures/demo_report.py     server-0-is-nobody with seed 369 --pytest--> demo_report.svg
+python docs/figures/demo_report.py     MISTAKE with SEED --pytest--> demo_report.svg
 """
 
 from __future__ import annotations
@@ -23,20 +23,22 @@ __all__ = ["FILE", "MISTAKE", "SEED", "TEST", "picture"]
 
 FILE = Path(__file__).with_suffix(".svg")
 ROOT = FILE.parents[2]
-TEST, SEED, MISTAKE = "test_initial_election", 369, "server-0-is-nobody"
+TEST, SEED, MISTAKE = "test_many_elections", 4, "vote-taken-back-when-the-leader-speaks"
 """The run in which `tester demo` catches its broken Raft."""
 
 
 def picture() -> str:
-    """Returns the SVG picture of the report. To fit on one screen, it shows only the first of the report's calls."""
+    """Returns the SVG picture of the report. To fit on one screen, it shows only the call with the mistake."""
     screen = _coloured_output()
 
     def row(beginning: str) -> int:
         return next(number for number, line in enumerate(screen) if line.plain.startswith(beginning))
 
-    up_to_the_second_call = screen[row("╭") : row("[2]")]
-    last_section = screen[row("rule ") : row("explore ") + 1]
-    lines = [*up_to_the_second_call, Text("…", "dim"), Text(), *last_section]
+    gap = [Text("…", "dim"), Text()]
+    box = [*screen[row("╭") : row("╰") + 1], Text()]
+    diagram = screen[row("What happened") : row("[1]")]
+    faulty_call = screen[row("[2]") : row("[3]")]
+    lines = [*box, *diagram, *gap, *faulty_call, *gap, screen[row("replay ")]]
     width = max(line.cell_len for line in lines)
     return svg(lines, width=width, title=f"The failure report of {TEST} with seed {SEED}")
 

@@ -26,7 +26,7 @@ __all__ = ["photograph", "write_page"]
 
 FOLDER = Path(__file__).parent
 ROOT = FOLDER.parents[1]
-SIZE = ViewportSize(width=1366, height=680)
+SIZE = ViewportSize(width=1366, height=560)
 
 
 def write_page(folder: Path) -> Path:
@@ -52,6 +52,7 @@ def photograph(page: Path) -> None:
             tab = browser.new_page(viewport=SIZE, color_scheme=scheme)
             tab.goto(page.as_uri())
             tab.locator("html[data-ready]").wait_for()
+            tab.keyboard.press("2")  # the call with the mistake
             tab.screenshot(path=FOLDER / f"timeline_page_{scheme}.png")
         browser.close()
 

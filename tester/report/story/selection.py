@@ -49,6 +49,8 @@ __all__ = ["story_of"]
 _LAST_EVENTS = 5
 """How many of a run's last events are told if nothing else leads to any."""
 
+_AT_ONCE_NS = 1_000_000
+
 _OF_REAL_TIME = TIME_LIMIT, code_rules.RUN_BUDGET, code_rules.NO_SPIN
 _WAITS_FOR_NOTHING = ASSERTION, ERROR, STEADY_TERM, TAKES_SNAPSHOTS, code_rules.IS_IMPLEMENTED, *_OF_REAL_TIME
 """These rules are declared as rules of progress, but a test that fails by one was not waiting for the cluster."""
@@ -78,6 +80,7 @@ def story_of(
         add_subject(draft, subject, causes.effects)
     add_earlier_events(draft, is_above_raft=is_of_a_service, is_stuck=_is_stuck(verdict))
     marked_sites = add_shown_calls(draft, causes)
+    _remove_reports_of_marked_writes(draft)
     if _is_stuck(verdict):
         add_futile_attempts(draft, is_above_raft=is_of_a_service)
     if all(event.is_failure for event in draft.events):
@@ -141,6 +144,17 @@ def _add_verdict(draft: Draft) -> None:
 def _is_report(draft: Draft, number: int) -> bool:
     element = draft.element(number)
     return isinstance(element, Note) and element.kind == "report"
+
+
+def _remove_reports_of_marked_writes(draft: Draft) -> None:
+    """If a write violates Figure 2, a clue says so and the write has its own row. A third mention adds nothing."""
+    writes = [event for event in draft.events if event.kind == Kind.CHANGE and (event.is_marked or event.call)]
+    for event in draft.events:
+        is_plain_report = event.kind == Kind.ACTION and not event.call and _is_report(draft, event.order)
+        if is_plain_report and any(
+            write.host == event.host and abs(write.at - event.at) < _AT_ONCE_NS for write in writes
+        ):
+            draft.remove(event)
 
 
 def _ending(draft: Draft) -> tuple[str, str]:

@@ -12,7 +12,7 @@ from tester.cli import app
 def test_the_demo_catches_the_broken_raft_and_replays_its_run(capfd):
     result = CliRunner().invoke(app, ["demo", "--runs", "1", "-n", "1"], catch_exceptions=False)
     assert result.exit_code == 0, capfd.readouterr().out
-    assert "The bug was caught and replayed: test_initial_election with seed 369" in result.stdout, (
+    assert "The bug was caught and replayed: test_many_elections with seed 4" in result.stdout, (
         "the run that the README shows"
     )
     assert "`make demo`" not in " ".join(result.stdout.split())

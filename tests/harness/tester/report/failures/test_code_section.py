@@ -74,3 +74,14 @@ def test_the_write_and_the_refusal_are_marked_and_the_first_election_is_not_show
     assert [text.split()[0] for text in marked_texts] == ["self.log", "return"]
     assert [row.text for row in story.events if row.is_marked] == ["log is empty"]
     assert calls_html(PageCause(chain=chain, story=story)).count('class="marked"') == len(chain)
+
+
+@pytest.mark.slow
+def test_a_marked_write_that_a_clue_names_has_only_one_row(tmp_path):
+    solution = plant_mutant("vote-taken-back-when-the-leader-speaks", tmp_path / "mine")
+
+    with failure_of(solution, "test_many_elections", 4) as run:
+        clues, story = run.report.remarks.clues, run.report.story
+
+    assert "voted_for changed" in clues[0].text
+    assert [row.text for row in story.events if "voted_for" in row.text] == ["voted_for = None"]
