@@ -19,10 +19,9 @@ def examine(failure: Failure, audit: Audit) -> None:
             audit.add(Check.RESTART_OF_A_CALL, _has_restarted(failure, link), heading)
         else:
             audit.add(Check.EVENT_OF_A_CALL, _is_inside(failure, link), heading)
-    _examine_marks(failure, audit)
 
 
-def _examine_marks(failure: Failure, audit: Audit) -> None:
+def examine_marks(failure: Failure, audit: Audit) -> None:
     story = failure.report.story
     for number, link in enumerate(failure.report.causes.brief_chain if story.events else (), 1):
         audit.add(Check.CALL_HAS_A_ROW, [row.call for row in story.events].count(number) == 1, link.heading)

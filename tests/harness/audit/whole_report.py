@@ -35,6 +35,7 @@ def examine_sentence(sentence: Sentence, audit: Audit) -> None:
 def examine(failure: Failure, audit: Audit) -> None:
     verdict, causes, trace = failure.report.verdict, failure.report.causes, failure.report.trace
     calls.examine(failure, audit)
+    calls.examine_marks(failure, audit)
     story_checks.examine(failure.report.story, failure, audit)
     state_checks.examine(failure, audit)
     subject_checks.examine(failure, audit)

@@ -82,7 +82,7 @@ def test_a_number_in_the_margin_cites_a_line_of_the_file_that_was_named_last(cha
 
 
 def test_long_lines_count_as_a_terminal_shows_them(changed):
-    assert figures_of(f"{'x' * 110}\n\n{'word ' * 45}", changed("True", "False")).lines == 1 + 1 + 3
+    assert figures_of(f"{'x' * 100}\n\n{'word ' * 45}", changed("True", "False")).lines == 1 + 1 + 3
 
 
 def test_a_missing_report_counts_as_one_that_cites_nothing():

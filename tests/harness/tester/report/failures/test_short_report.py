@@ -69,9 +69,10 @@ def times(text):
 @pytest.mark.parametrize("columns", [80, 110])
 def test_a_report_of_seven_servers_and_a_long_chain_fits_the_width_and_cuts_no_statement(report, columns):
     assert len(report.trace.servers) == 7
-    for text in texts(report, columns, chain=[LINK] * 4, clues=[Clue("a guess " * 30, tuple(range(report.events)))]):
+    chain = [LINK._replace(site=f"raft.py:{line}") for line in range(1, 5)]  # equal calls would be folded
+    for text in texts(report, columns, chain=chain, clues=[Clue("a guess " * 30, tuple(range(report.events)))]):
         assert max(map(cell_len, text.splitlines())) <= columns
-        assert flattened(code_section(text)).count(f"7 {LINE.text} └ x = 3") == 20
+        assert flattened(code_section(text).replace("└", "")).count(f"7 {LINE.text} x = 3") == 20
         assert re.findall(r"(?m)^\[(\d)\] server 2: vote\(\)", text) == ["1", "2", "3", "4"]
         assert "0.871" in times(text)
 

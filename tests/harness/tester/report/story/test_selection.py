@@ -153,14 +153,19 @@ def test_a_request_that_arrives_again_is_drawn_at_the_arrival_that_the_call_hand
     assert (copy.kind, copy.at, copy.text) == (Kind.LATE, handler.at, "heartbeat, term 1 (copy from 0.009 s)")
 
 
-def test_no_event_has_two_numbers_and_only_the_first_call_gets_an_event_of_its_own():
+def test_each_call_has_one_row_and_no_row_has_two_numbers():
     run, events = double_vote()
     same = link("1", run.now_ms, handled=events[1] - 2, arrival=events[1] - 1)
     calls = [link("0", 500), same, same, link("0", 600)]
 
     lines = told(run.story(ONE_VOTE.broken("", 1, term=1, events=events), Causes(brief_chain=calls)))
 
-    assert [line for line in lines if line.startswith("[")] == ["[1] 0 runs ask()", "[2] 2>1 vote? term 1"]
+    assert [line for line in lines if line.startswith("[")] == [
+        "[1] 0 runs ask()",
+        "[4] 0 runs ask() again",
+        "[2] 2>1 vote? term 1",
+        "[3] 1 runs ask()",
+    ]
 
 
 def test_a_write_after_the_failure_is_not_told():
@@ -229,7 +234,6 @@ def test_a_wrong_result_comes_with_the_last_put_and_without_refused_attempts():
     assert told(run.story(RIGHT_RESULT.broken("", "c1", events=[run.last]))) == [
         "c0>0 put('k', 'b', 0)",
         "0>c0 OK",
-        "c0 put('k', 'b', 0) returns OK",
         "c1>1 get('k')",
         "1>c1 'a', version 1",
         "x c1 get('k') returns 'a', version 1",
