@@ -127,7 +127,7 @@ def test_a_clue_tells_what_the_mistake_does(mistake, tmp_path):
 def test_a_clue_tells_of_leaders_that_give_up_too_soon(tmp_path):
     """No graded test fails for that alone."""
     planted = plant_mutant("steps-down-after-one-silence", tmp_path)
-    with attempt(graded_test("test_busy_servers"), Run(1, Options(solution=planted))) as made:
+    with attempt(graded_test("test_re_election"), Run(1, Options(solution=planted))) as made:
         clues = find_clues(Evidence(made.run, None, made.test.name).trace, LEADER_IN_TIME.broken(""), "raft")
     assert any("times a leader stopped sending" in clue.text for clue in clues), clues
 

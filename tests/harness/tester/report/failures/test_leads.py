@@ -36,7 +36,7 @@ def test_the_line_that_cleared_a_vote_is_the_clue_and_the_second_call(report):
     clue, second = found.causes.clues[0], found.causes.brief_chain[1]
     assert (found.verdict.rule, clue.hosts) == (ONE_VOTE.name, found.verdict.hosts[:1])
     assert clue.place in [line.site for line in second.lines]
-    assert any("voted_for changed" in event.text for event in found.story.events)
+    assert [event.text for event in found.story.events if event.is_marked] == ["voted_for = None"]
 
 
 def test_the_commit_that_allowed_an_apply_is_the_first_call(report):
@@ -131,8 +131,8 @@ class Entry:
 
 def test_routine_rows_are_recognised_whatever_their_names(tmp_path):
     causes = report_of(Entry(), "gate", GATE, tmp_path).causes
-    essential = ["if self.count >= 0:", "self.count += 2", "total = self.count + 1"]
-    routine = ["self.guard.acquire()", "if self.is_gone():", "self.guard.release()", "self.ring()", "return total"]
+    essential = ["if self.count >= 0:", "self.count += 2", "total = self.count + 1", "return total"]
+    routine = ["self.guard.acquire()", "if self.is_gone():", "self.guard.release()", "self.ring()"]
     assert rows(causes.brief_chain[0]) == essential
     assert {*essential, *routine} <= {*rows(causes.chain[0])}
 
