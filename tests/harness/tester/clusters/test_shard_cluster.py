@@ -151,8 +151,9 @@ def test_timelines_show_which_group_has_a_shard(tmp_path, open_in_browser):
     served, frozen, moved = (each for each in evidence.trace.holdings if each.shard == 7)
     assert [(each.group, each.is_frozen) for each in (served, frozen, moved)] == [("1", 0), ("1", 1), ("2", 0)]
     assert served.end == frozen.start < moved.start < frozen.end < moved.end
-    moves = [f"{kind}(shard 7, number 2)" for kind in ("freeze", "install", "delete")]
-    for story in listing_of(evidence.trace), Report.of(evidence).story:
+    steps = [f"{kind}(shard 7, number 2)" for kind in ("freeze", "install", "delete")]
+    whole_move = ["shard 7 from group 1 to 2, config 2: frozen, installed, deleted"]
+    for story, moves in (listing_of(evidence.trace), steps), (Report.of(evidence).story, whole_move):
         texts = [event.text for event in story.events if "shard 7" in event.text and event.host == "k0"]
         assert list(dict.fromkeys(texts)) == moves, [event.text for event in story.events]
     assert "shard 7, frozen" in json.dumps(perfetto.trace_events(evidence.trace))
