@@ -61,7 +61,7 @@ class KeptRun:
         """Loads the cause that the run's report found. It is empty if the file is missing or cannot be read."""
         try:
             data = (self.folder / CAUSE).read_bytes() if self.failure else b""
-            return msgspec.convert(json.loads(data), PageCause)
+            return msgspec.convert(json.loads(data), PageCause, str_keys=True)
         except (OSError, ValueError, msgspec.MsgspecError):
             return NO_CAUSE
 

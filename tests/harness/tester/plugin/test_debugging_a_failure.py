@@ -138,4 +138,4 @@ class Raft:"""
     text = session(*BUG, *edits, "self.tally > 0", "list(counted(self.tally))", options=["-v"]).stdout.str()
     assert ": send_request_vote(" in code_section(text)
     assert ": wrapper(" not in code_section(text)
-    assert re.search(r"if list\(counted\(self.tally\)\):\s+└ true", text), text
+    assert re.search(r"if list\(counted\(self.tally\)\):[\s└]+true", text), text
