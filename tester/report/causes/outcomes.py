@@ -176,9 +176,9 @@ def _product(step: Step, shown_below: Value) -> str:
         is_alone = len(changes) == _count_of_targets(statement) == 1
         return ", ".join(_change_text(change, is_alone=is_alone) for change in changes)
     texts = {label: _product_text(value, expression, shown_below) for label, value in products.items()}
-    if len(texts) == _count_of_targets(statement) and all(texts.values()):
-        return ", ".join(texts.values())
-    # Some targets have no value to show, so the others need their names.
+    if len(texts) == _count_of_targets(statement) == 1:
+        return next(iter(texts.values()))
+    # Without their names, the reader would have to match several values to their targets by counting.
     return ", ".join(f"{label}={text}" for label, text in texts.items() if text)
 
 

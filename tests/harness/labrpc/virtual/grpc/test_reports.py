@@ -91,7 +91,7 @@ def causes(shop_project, tmp_path_factory):
     folder = shutil.copytree(shop_project, tmp_path_factory.mktemp("reports") / "project")
     (folder / "pytest.ini").write_text("[pytest]\n")
     (folder / "test_shops.py").write_text(FAILING)
-    printed, _ = run(ROOT, "pytest -n 0 --seed 1", folder=folder)
+    printed, _ = run(ROOT, "pytest -n 0 --seed 1 -v", folder=folder)
     assert "7 failed" in printed, printed
     files = folder.glob(".raftlab/failures/test_*/cause.json")
     return {file.parent.name.partition("-")[0]: json.loads(file.read_text("utf-8")) for file in files} | {"": printed}
@@ -109,7 +109,7 @@ def test_the_chain_follows_a_value_through_a_request(causes):
 
 
 def test_a_message_is_shown_with_its_fields(causes):
-    assert "bill=Bill(price=65, is_paid=False)" in causes[""]
+    assert "Bill(price=65, is_paid=False)" in causes[""]
 
 
 def test_a_thread_that_dies_of_a_failed_call_is_told_which_call_and_why(causes):

@@ -79,7 +79,7 @@ def test_a_lost_put_is_followed_back_to_the_install_that_lacked_it(failed, tmp_p
     evidence = failed(solution, "test_shard_storm", [seed])
     chain = Report.of(evidence).causes.chain
     installs = [link for link in chain if "_install" in link.function + "".join(row.text for row in link.lines)]
-    assert "shard.entries={}" in [row.outcome for link in installs for row in link.lines]
+    assert "{}" in [row.outcome for link in installs for row in link.lines if "shard.entries =" in row.text]
 
 
 def test_a_verdict_about_logs_has_them_side_by_side(failed):
@@ -179,7 +179,8 @@ def test_the_report_of_a_deadlock_has_said_enough_and_shows_no_calls(failed):
 
 
 @pytest.mark.exhaustive
-def test_a_report_shows_no_line_from_before_its_recording_began(failed, tmp_path):
+def test_a_report_shows_no_line_from_before_its_recording_began(failed, tmp_path, monkeypatch):
+    monkeypatch.setattr("tester.report.failures.second_run.RECORDED_EVENTS", 500)
     solution = tmp_path / "solution"
     for package in ("raft", "kvraft", "shardkv"):
         shutil.copytree(ROOT / package, solution / package)

@@ -34,7 +34,7 @@ def failure(tmp_path):
 @pytest.mark.parametrize(
     ("mutant", "function", "row"),
     [
-        ("frozen-shard-answers-gets", "Shards.do_op", "if shard.status is Status.LACKING:"),
+        ("frozen-shard-answers-gets", "_get", "if shard.status is Status.LACKING:"),
         ("op-ids-repeat-after-restart", "RSM.submit", "op = Op((self.me, self.submitted), req)"),
     ],
     ids=["frozen shard", "repeated ids"],

@@ -32,7 +32,7 @@ OUTCOME_BY_STATEMENT = {
     "count = self.vote or self.log.count(7)": "1: None or 1",
     "if self.log.index(9) < term:": "true: 2 < 3",
     "newest = term if term > self.term else self.term": "3: … if 3 > 2 else …",
-    "first, last = self.log[0], self.log[-1]": "7, 9",
+    "first, last = self.log[0], self.log[-1]": "first=7, last=9",
     "self.term = newest": "3",
     "self.term += 1": "4",
     "self.term, self.vote = 5, self.vote": "term = 5",
