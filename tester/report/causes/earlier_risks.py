@@ -58,8 +58,7 @@ def with_code_of(risk: Verdict, verdict: Verdict, causes: Causes, trace: RunTrac
     if risk.blamed_event < min(recorder.recording.origins, default=0):  # only the end of a long run is recorded
         return causes
     earlier = find_causes(trace, risk, (), recorder)
-    blamed_calls = [link for link in causes.brief_chain if link.event == verdict.blamed_event]
-    blamed_sites = {link.site for link in blamed_calls if is_clerk(link.host)}
+    blamed_sites = {link.site for link in causes.brief_chain if is_clerk(link.host) and link.host in verdict.hosts}
     if any(link.site in blamed_sites for link in earlier.brief_chain[:1]):
         return causes  # the report shows this function of the clerk already, where it has done harm
     shown = {(link.host, link.at, link.site) for link in causes.brief_chain}

@@ -92,7 +92,7 @@ def test_a_lost_write_leads_to_the_clerk_that_resolved_the_lock(report_of):
     report = report_of("decided-at-the-locked-key")
 
     resolver = report.causes.brief_chain[0].host
-    assert resolver not in report.verdict.hosts
+    assert any('"KV.decide"' in line.text for line in report.causes.brief_chain[0].lines)
     assert [row for row in report.story.events if row.kind == Kind.CHANGE and row.call]
     # Neither the story nor its lanes need a recording, and they survive being saved.
     story = msgspec.json.decode(msgspec.json.encode(story_of(report.trace, report.verdict)), type=Story)
