@@ -167,9 +167,7 @@ def test_a_double_vote_shows_the_call_that_gave_the_second_vote(failed):
     evidence = failed("double-vote", "test_many_elections", [2])
     link = Report.of(evidence).causes.chain[0]
     assert (link.host, link.event) == (evidence.verdict.hosts[0], max(evidence.verdict.events))
-    assert ("if self.voted_for is None:", "false: 1 is None") in [
-        (row.text.strip(), row.outcome) for row in link.lines
-    ]
+    assert ("if self.voted_for is None:", "false: 1 is None") in [(row.text.strip(), row.outcome) for row in link.lines]
 
 
 def test_the_report_of_a_deadlock_has_said_enough_and_shows_no_calls(failed):

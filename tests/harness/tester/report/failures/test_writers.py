@@ -177,9 +177,9 @@ def test_a_server_that_ignores_a_snapshot_shows_its_reader(failure):
 
 @pytest.mark.exhaustive
 def test_the_report_of_a_transaction_folds_the_calls_of_the_replicated_state_machine(failure):
-    shown = names(failure("abort-writes-too").brief_chain)
-    assert "_finish" in shown
-    assert "submit" not in shown
+    calls = failure("abort-writes-too").brief_chain
+    assert "return _finish(shard, ledger, req)" in [line.text.strip() for call in calls for line in call.lines]
+    assert "submit" not in names(calls)
 
 
 NAMESAKES = """\
