@@ -83,7 +83,7 @@ def test_a_failure_comes_first_under_its_seed_until_it_passes_unless_a_seed_is_g
 @pytest.mark.exhaustive
 @pytest.mark.skipif(worker_count() < 2, reason=NotApplicable("there is one core"))
 def test_one_seed_takes_all_cores_once_it_has_taken_long_and_a_failure_still_exits_with_1(project):
-    (project / "test_mine.py").write_text(TESTS % 3 + ALSO_SLOW)  # a failing test runs twice
+    (project / "test_mine.py").write_text(TESTS % 4.5 + ALSO_SLOW)
     assert "workers" not in session(project).stdout
     spread = session(project, "-x")
     assert (spread.returncode, "workers" in spread.stdout) == (1, True)
