@@ -83,7 +83,8 @@ class Nodes:
         folder: the folder for their directories and log files.
         listen: the address on which each listens.
         network: the links between the nodes, and from clients to them.
-        on_event: called with (node, report) for each report that a node prints. Each node has its own thread for this.
+        on_event: called with (node, report) for each report that a node prints, and when a node has gone down. The
+            nodes' lock is held during the call, so that the calls have the same order as the changes of `seen`.
         fronts: whether clients reach the nodes through the proxy.
     """
 
@@ -209,7 +210,7 @@ class Nodes:
                 self._may_end.add(self._processes[number].pid)
                 self._processes[number].kill()
                 self._processes[number].wait()
-            self._gone(number)
+            self._mark_down(number, self._processes.get(number))
 
     def stop(self, number: int) -> None:
         """Stops a node gracefully with SIGTERM, and waits until its process has ended."""
@@ -218,7 +219,7 @@ class Nodes:
             self._must_end.add(process.pid)
             process.send_signal(signal.SIGTERM)
             wait_or_kill([process], STOP_SECONDS)
-        self._gone(number)
+        self._mark_down(number, process)
 
     def pause(self, number: int) -> None:
         self._signal(number, signal.SIGSTOP, "paused")
@@ -298,12 +299,34 @@ class Nodes:
                 self._processes[number].send_signal(which)
                 self.seen[number].state = state
 
-    def _gone(self, number: int) -> None:
+    def _mark_down(self, number: int, process: subprocess.Popen[bytes] | None) -> None:
+        """Records that `process` has ended, unless that is known already or another process has taken its place."""
         with self._mu:
-            seen = self.seen[number]
-            self.seen[number] = Seen(surroundings=seen.surroundings, trouble=seen.trouble)
+            if self._is_known_to_run(number, process):
+                seen = self.seen[number]
+                self.seen[number] = Seen(surroundings=seen.surroundings, trouble=seen.trouble)
+                self._tell(number, {"role": "down", "term": 0})
+
+    def _is_known_to_run(self, number: int, process: subprocess.Popen[bytes] | None) -> bool:
+        return self._processes.get(number) is process and self.seen[number].state != "down"
+
+    def _tell(self, number: int, report: dict[str, Any]) -> None:
         if self._on_event is not None:
-            self._on_event(number, {"role": "down", "term": 0})
+            self._on_event(number, report)
+
+    def _take_report(self, number: int, process: subprocess.Popen[bytes], report: dict[str, Any]) -> None:
+        with self._mu:
+            if not self._is_known_to_run(number, process):
+                # The report was still in the pipe when its node ended. Its events happened, but its state is outdated.
+                self._tell(number, {name: value for name, value in report.items() if name not in vars(Seen())})
+                return
+            seen = self.seen[number]
+            seen.heard_at = time.monotonic()
+            if seen.state == "starting":
+                seen.state = "up"
+            for name in report.keys() & vars(seen).keys():
+                setattr(seen, name, report[name])
+            self._tell(number, report)
 
     def _read(self, number: int, process: subprocess.Popen[bytes], lines: IO[bytes]) -> None:
         with lines:
@@ -312,23 +335,11 @@ class Nodes:
                     report = json.loads(line)
                 except ValueError:
                     continue  # it died while it was writing the line
-                with self._mu:
-                    if self._processes.get(number) is not process:
-                        return
-                    seen = self.seen[number]
-                    seen.heard_at = time.monotonic()
-                    if seen.state == "starting":
-                        seen.state = "up"
-                    for name in report.keys() & vars(seen).keys():
-                        setattr(seen, name, report[name])
-                if self._on_event is not None:
-                    self._on_event(number, report)
+                self._take_report(number, process, report)
         code = process.wait()
         with self._mu:
             # A process that has only just begun does not handle SIGTERM yet, and dies of it.
             is_in_order = process.pid in self._must_end and code in (0, -signal.SIGTERM)
             if not is_in_order and process.pid not in self._may_end:
                 self.deaths.append((number, code, last_words(number, self.folder)))
-            is_current = self._processes.get(number) is process and self.seen[number].state != "down"
-        if is_current:
-            self._gone(number)
+        self._mark_down(number, process)

@@ -9,13 +9,14 @@ import os
 import signal
 import threading
 import time
+from concurrent.futures import ThreadPoolExecutor
 from unittest import mock
 
 import pytest
 
 from kvraft.scenarios.clock import SkewedClock
 from kvraft.scenarios.disk import BadDisk, FaultyFiles
-from kvraft.scenarios.nodes import NodeProgram, Nodes
+from kvraft.scenarios.nodes import NodeProgram, Nodes, Seen
 from tests.harness.kvraft.conftest import ROOT
 from tests.harness.waiting import eventually
 
@@ -93,6 +94,45 @@ def test_a_node_that_is_told_to_end_must_do_so_in_order(tmp_path, code, is_repor
     nodes.stop(0)
     nodes._read(0, process, io.BytesIO())
     assert bool(nodes.deaths) is is_reported
+
+
+def running_node(folder, reports):
+    """Returns `Nodes` with one node that has reported as a leader, and its process. Reports are added to `reports`."""
+    nodes = Nodes(folder, ["a:1"], mock.Mock(), NodeProgram(), on_event=lambda _, report: reports.append(report))
+    process = nodes._processes[0] = mock.Mock(**{"poll.return_value": None, "wait.return_value": 0})
+    nodes.seen[0] = Seen(state="up", role="leader", term=3)
+    return nodes, process
+
+
+@pytest.mark.parametrize("is_restarted", [False, True])
+@pytest.mark.parametrize("end", [Nodes.kill, Nodes.stop])
+def test_a_report_that_is_read_after_its_node_has_ended_gives_no_role(tmp_path, end, is_restarted):
+    reports = []
+    nodes, process = running_node(tmp_path, reports)
+    end(nodes, 0)
+    if is_restarted:
+        nodes._processes[0], nodes.seen[0] = mock.Mock(), Seen(state="starting")
+
+    nodes._read(0, process, io.BytesIO(b'{"role": "leader", "term": 3}\n{"installed": 7}\n'))
+
+    assert reports == [{"role": "down", "term": 0}, {}, {"installed": 7}]
+    assert nodes.seen[0] == Seen(state="starting" if is_restarted else "down")
+
+
+def test_a_node_cannot_be_killed_while_its_report_is_being_passed_on(tmp_path):
+    """Otherwise the role in that report could be recorded after the role "down"."""
+    could_lock = []
+
+    def try_to_lock(number, report):
+        with ThreadPoolExecutor(1) as fault:
+            could_lock.append(fault.submit(nodes._mu.acquire, blocking=False).result())
+
+    nodes, process = running_node(tmp_path, [])
+    nodes._on_event = try_to_lock
+
+    nodes._take_report(0, process, {"role": "leader", "term": 3})
+
+    assert could_lock == [False]
 
 
 def test_a_node_outlives_the_thread_that_started_it(tmp_path, monkeypatch, unused_address):
