@@ -85,15 +85,20 @@ def _dashboard(described: dict[str, Any]) -> dict[str, Any]:
 
 
 def _elections() -> dict[str, Any]:
-    """An annotation that marks elections on all panels."""
+    """An annotation that marks each election on all panels, at the first step of the time axis that follows it."""
+    victories = "raft_leader_elected_total"
+    # Grafana joins marks at neighbouring steps into a band, so neither comparison may look back further than one step.
+    has_grown = f"{victories} > last_over_time({victories}[1m] offset $__interval)"
+    # Within one long step, a node can restart, which resets its count, and then win again.
+    has_won_after_restart = f"increase({victories}[$__interval]) > 0"
     return {
         "name": "Elections",
         "datasource": DATASOURCE,
         "enable": True,
         "hide": False,
         "iconColor": "orange",
-        "expr": _of_chosen_cluster("increase(raft_leader_elected_total[$__rate_interval]) > 0"),
-        "step": "5s",
+        "expr": _of_chosen_cluster(f"{has_grown} or {has_won_after_restart}"),
+        "step": "1s",
         "titleFormat": "node {{node}} was elected",
     }
 

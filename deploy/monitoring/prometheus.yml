@@ -2,7 +2,9 @@
 # For more nodes, add more targets.
 # For several clusters, give the targets of each, and of its clients, `labels: {cluster: NAME}`.
 global:
-  scrape_interval: 5s
+  # What a node has counted since the last scrape dies with it, and a scenario kills the leader every few seconds.
+  # If you scrape a real cluster less often, also change timeInterval in grafana/provisioning/datasources.
+  scrape_interval: 1s
   evaluation_interval: 5s
 
 rule_files:

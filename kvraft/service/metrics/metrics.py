@@ -82,7 +82,7 @@ class NodeMetrics(Listener):
     def __init__(
         self, node: Node, server: Server | None = None, *, clock: Callable[[], float] = time.monotonic
     ) -> None:
-        self._clock = clock
+        self._node, self._clock = node, clock
         self._me = me = str(node.settings.id)
         peers = [str(peer) for peer in range(len(node.settings.peers)) if peer != node.settings.id]
         self._define(me, peers)
@@ -142,7 +142,8 @@ class NodeMetrics(Listener):
         self.batch_sizes = Histograms(
             "raft_batch_size",
             "Operations per new entry (`propose`) or applied entry (`apply`), entries per AppendEntries "
-            "request (`append`), and changes per fsync (`persist`).",
+            "request (`append`), and changes per fsync (`persist`). Entries that a node has read from its disk after "
+            "a restart do not count as applied.",
             ["node", "type"],
             SIZES,
         )
@@ -271,7 +272,9 @@ class NodeMetrics(Listener):
             self._leaderless_since = None
 
     def applied(self, index: int, operations: int) -> None:
-        self._applied.observe(operations)
+        # After a restart, the node applies its whole log again within a moment, which would look like a burst of load.
+        if index > self._node.loaded_index:
+            self._applied.observe(operations)
 
     def saved(self, saves: int, size: int, seconds: float) -> None:
         self._persists.observe(seconds)

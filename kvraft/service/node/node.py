@@ -98,6 +98,7 @@ class Node:
         format: the format version of its data directory.
         seen: the node's seen.json, which detects lost data; None before `start`.
         store: the key/value state, as far as the log has been applied.
+        loaded_index: the last index of the log that it read from its disk at the start.
         health: checks whether its writes become durable.
         failed: a future that completes with the error when the node cannot go on.
         writes, reads, saves: the numbers of puts answered, gets answered and fsyncs of the log since the start.
@@ -127,6 +128,7 @@ class Node:
         self.log_store: LogStore = None  # type: ignore[assignment]
         self.raft: EventRaft = None  # type: ignore[assignment]
         self.format = 0
+        self.loaded_index = 0
         self.seen: Seen = None  # type: ignore[assignment]
         self._began_empty = False
         self.members: Members = None  # type: ignore[assignment]
@@ -181,6 +183,7 @@ class Node:
             settings.timing,
             self.listeners,
         )
+        self.loaded_index = self.raft.log.last_index
         self.members = Members(settings, self.raft, is_copy=self.seen.is_copy)
         self.intake.address_of = self.members.address_of
         self.raft.window_bytes, self.intake.budget.in_flight = (

@@ -19,6 +19,7 @@ import urllib.parse
 import urllib.request
 from collections.abc import Iterable, Iterator
 from http import HTTPStatus
+from itertools import pairwise
 from pathlib import Path
 from typing import Any
 
@@ -121,7 +122,7 @@ class Prometheus:
         folder.mkdir()
         shutil.copy(MONITORING / "alerts.yml", folder)
         config = (MONITORING / "prometheus.yml").read_text()
-        config = re.sub(r"(scrape|evaluation)_interval: 5s", rf"\1_interval: {int(INTERVAL * 1000)}ms", config)
+        config = re.sub(r"(scrape|evaluation)_interval: \d+s", rf"\1_interval: {int(INTERVAL * 1000)}ms", config)
         for job, addresses in targets.items():
             pattern = rf"(job_name: {job}\n    static_configs:\n      - targets: )\[.*\]"
             config, count = re.subn(pattern, lambda match: match[1] + json.dumps(addresses), config)  # noqa: B023
@@ -246,25 +247,54 @@ def test_each_series_of_a_dashboard_is_of_the_chosen_cluster(name):
         assert all("job=" in selector and 'cluster="$cluster"' in selector for selector in selectors), query
 
 
-@needs_prometheus
-def test_only_elections_are_marked_as_such_and_no_starts(tmp_path):
-    (elections,) = json.loads((DASHBOARDS / "raft.json").read_text())["annotations"]["list"]
-    marks = f"count({elections['expr'].replace('$__rate_interval', '1m')})".replace("$job", "kv").replace(
-        "$cluster", "a"
-    )
-    wanted = {"2m": [], "3m": [{"labels": "{}", "value": 1}]}
-    told = {
-        "interval": "15s",
-        "input_series": [
-            {"series": 'raft_leader_elected_total{job="kv",cluster="a"}', "values": "1x5 0x4 1x5"},
-            {"series": 'raft_leader_elected_total{job="kv",cluster="b"}', "values": "0+1x15"},
-        ],
-        "promql_expr_test": [{"expr": marks, "eval_time": at, "exp_samples": each} for at, each in wanted.items()],
-    }
-    (tmp_path / "marks.yml").write_text(json.dumps({"tests": [told]}))
-    command = ["promtool", "test", "rules", "marks.yml"]
-    done = subprocess.run(command, cwd=tmp_path, capture_output=True, text=True, check=False)
+def assert_query_gives(folder: Path, query: str, values_by_series: dict[str, str], result_by_second: dict) -> None:
+    """Evaluates `query` on series with one sample per second. A result of None means that the query finds nothing."""
+    checks = [
+        {"expr": query, "eval_time": f"{second}s", "exp_samples": [] if result is None else [{"value": result}]}
+        for second, result in result_by_second.items()
+    ]
+    series = [{"series": name, "values": values} for name, values in values_by_series.items()]
+    test = {"interval": "1s", "input_series": series, "promql_expr_test": checks}
+    (folder / "query.yml").write_text(json.dumps({"evaluation_interval": "1s", "tests": [test]}))
+    command = ["promtool", "test", "rules", "query.yml"]
+    done = subprocess.run(command, cwd=folder, capture_output=True, text=True, check=False)
     assert done.returncode == 0, done.stdout + done.stderr
+
+
+@needs_prometheus
+@pytest.mark.parametrize(
+    ("victories", "step", "marked_seconds"),
+    [
+        ("1x4 2x15", 1, [5]),
+        ("1x4 stale _ 0 0 1x11", 1, [9]),
+        ("1x4 stale _ 2x13", 1, [7]),
+        ("1x11 0 0 1x6", 10, [20]),
+        ("_ _ 3x18", 1, []),
+    ],
+    ids=["an election", "after a restart", "after failed scrapes", "with a restart in one step", "the first scrape"],
+)
+def test_an_election_is_marked_at_exactly_one_step(tmp_path, victories, step, marked_seconds):
+    (elections,) = json.loads((DASHBOARDS / "raft.json").read_text())["annotations"]["list"]
+    marks = as_grafana_asks(elections["expr"].replace("$__interval", f"{step}s"), [])
+    series = {
+        'raft_leader_elected_total{job="kvraft"}': victories,
+        'raft_leader_elected_total{job="kvraft",cluster="other"}': "0+1x20",
+    }
+    counts = {second: 1 if second in marked_seconds else None for second in range(0, 21, step)}
+
+    assert_query_gives(tmp_path, f"count({marks})", series, counts)
+
+
+@needs_prometheus
+def test_the_store_shows_the_time_without_a_leader(tmp_path):
+    panel = next(panel for panel in panels("store") if panel["title"] == "Time with a leader")
+    series = {
+        'raft_role{job="kvraft",node="0",role="leader"}': "_ 1x19 stale",
+        'raft_role{job="kvraft",node="1",role="leader"}': "_ 0x29 1x9",
+    }
+    percentage = f"round(100 * {as_grafana_asks(panel['targets'][0]['expr'], [])})"
+
+    assert_query_gives(tmp_path, percentage, series, {20: 100, 40: 75})
 
 
 @contextlib.contextmanager
@@ -398,6 +428,7 @@ def as_grafana_asks(query: str, instances: Iterable[str]) -> str:
         "$node": ".*",
         "$instance": "|".join(map(re.escape, sorted(instances))).replace("\\", "\\\\"),
         "$__rate_interval": "4s",
+        "$__interval": "1s",
         "$__range": "60s",
     }
     for variable, value in chosen.items():
@@ -438,6 +469,19 @@ def test_prometheus_scrapes_the_ports_of_the_scenario_in_the_manual():
 
     assert list(map(int, scraped)) == Options(nodes=int(nodes), metrics_port=int(port)).metrics_ports
     assert Options().metrics_ports == [], "so scenarios can run side by side"
+
+
+def test_prometheus_scrapes_a_leader_of_that_scenario_several_times_before_it_is_killed():
+    page = (ROOT / "docs" / "service" / "metrics.md").read_text(encoding="utf-8")
+    name, timeout = re.search(r"^kvraft scenario (\S+) .* --election \d+-(\d+)", page, re.MULTILINE).groups()
+    run = Run(SCENARIOS[name], Options(nodes=3, seconds=300, election=(1, float(timeout))), Path("unused"))
+    interval = re.search(r"scrape_interval: (\d+)s", (MONITORING / "prometheus.yml").read_text())[1]
+
+    shortest_reign = min(later.at - earlier.at for earlier, later in pairwise(run.plan)) - float(timeout)
+
+    assert shortest_reign >= 3 * int(interval)
+    data_source = MONITORING / "grafana" / "provisioning" / "datasources" / "prometheus.yml"
+    assert f"timeInterval: {interval}s" in data_source.read_text()
 
 
 @pytest.fixture

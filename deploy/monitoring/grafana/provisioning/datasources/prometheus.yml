@@ -7,4 +7,4 @@ datasources:
     url: http://127.0.0.1:9090
     isDefault: true
     jsonData:
-      timeInterval: 5s   # prometheus.yml's scrape_interval: $__rate_interval follows it
+      timeInterval: 1s   # prometheus.yml's scrape_interval: $__rate_interval follows it
