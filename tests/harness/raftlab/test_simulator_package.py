@@ -138,6 +138,18 @@ def test_it_has_the_whole_packages_name_version_and_dependencies(wheel, whole_wh
     assert ours.get_all("Requires-Dist") == [line for line in whole.get_all("Requires-Dist") if "extra ==" not in line]
 
 
+def test_each_package_describes_itself_and_says_whether_it_has_the_solutions(wheel, whole_wheel):
+    ours, whole = (message_from_bytes(members(file)["dist-info/METADATA"]) for file in (wheel, whole_wheel))
+    for metadata in (ours, whole):
+        assert metadata["Description-Content-Type"] == "text/markdown"
+        assert "Framework :: Pytest" in metadata.get_all("Classifier")
+        assert "distributed systems" in metadata["Keywords"]
+        named_commands = set(re.findall(r"`tester ([\w-]+)", metadata.get_payload()))
+        assert set() < named_commands <= {name for commands in COMMANDS.values() for name in commands}
+    assert ["solutions" in metadata["Summary"] for metadata in (ours, whole)] == [False, True]
+    assert ["contains the solutions" in metadata.get_payload() for metadata in (ours, whole)] == [False, True]
+
+
 @pytest.mark.exhaustive
 def test_its_source_archive_gives_the_same_wheel(wheel, clone, tmp_path):
     uv("build", "-q", "-o", tmp_path, "simulator", folder=clone)  # builds the wheel from the archive
@@ -164,6 +176,7 @@ def test_a_server_in_the_projects_own_raft_is_tested(wheel, tmp_path):
     assert "raft/office.py:14" in printed
 
 
+@pytest.mark.matrix(one_in=2)
 @pytest.mark.exhaustive
 @pytest.mark.parametrize("layout", ["flat", "src"])
 @pytest.mark.parametrize("source", ["git", "wheel"])

@@ -400,6 +400,11 @@ def test_dependencies_are_ours_and_pinned_as_ours(tree):
     assert not {"hypothesis", "mypy", "ruff", "playwright"} & names
 
 
+def test_a_lab_does_not_say_that_it_contains_the_solutions(tree):
+    made, ours = tomllib.loads(tree["pyproject.toml"].decode()), tomllib.loads((ROOT / "pyproject.toml").read_text())
+    assert ["solutions" in str(settings["project"]) for settings in (ours, made)] == [True, False]
+
+
 def test_toml_that_is_written_says_what_was_read():
     ours = (
         '[project]\nname = "ä \\"x\\""\nkeywords = ["a", "b"]\n[project.urls]\n"a b" = "c"\n[tool.pytest.ini_options]\n'
