@@ -60,13 +60,14 @@ class HeldThreads:
         return True
 
     def _may_hold(self, thread: GreenThread, stack: Sequence[str]) -> bool:
-        if thread.locks_held:  # the server could not go on
+        """Whether the rest of the server, and the test, can continue while `thread` is held."""
+        if thread.locks_held:  # the other threads would wait for its locks
             return False
         if self._package:
             return any(site.startswith(f"{self._package}/") for site in stack)
-        if thread.runs_loop:  # nor could a server that runs on this event loop
+        if thread.runs_loop:  # all tasks of its event loop would stop with it
             return False
-        return not thread.name.startswith(CALL)  # the test could not go on
+        return not thread.name.startswith(CALL)  # the test would wait for its call to return
 
     def _joins(self, place: Hashable, now: int) -> bool:
         """Whether a thread at `place` waits with those that are held already."""

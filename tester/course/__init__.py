@@ -1,1 +1,12 @@
-"""What students and instructors both need in a course: grading, and updating a lab."""
+"""What students and instructors both need in a course: grading, and updating a lab.
+
+    course.toml --rules/--> parts, tests, seeds, late days --+
+                                                             +--runs/--> jobs --> outcomes in grades.sqlite --> scores
+    a folder, archive or repository --submission/--> files --+
+
+`check/` runs these steps on a student's own work, and `tester.instructor.grade` runs them on a class, so both give the
+same points for the same seeds. The rules always come from the course, and never from a submission.
+
+`update/` is independent of grading. It creates a lab, and later replaces the lab's tests and handouts with corrected
+ones, while it keeps the student's code.
+"""

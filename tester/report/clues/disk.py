@@ -45,7 +45,8 @@ def saved_before_the_answer(run: JudgedRun) -> Iterator[Clue]:
     elif begun[-1].value > durable:
         text = f"server {server} began a save {between}, but sent {until} before that save had reached the disk"
         yield Clue(text, (begun[-1].order, last.order, start.order), (server,))
-    # A completed save proves nothing, because another thread may have made it before the change that it lacks.
+    # Otherwise a save was completed in time, which gives no clue. It does not clear the server either: another thread
+    # may have made that save before the handler changed the state, so that the change is not in it.
 
 
 def _arrival_of_the_request(run: JudgedRun, answer: Message) -> _Start | None:
