@@ -224,6 +224,30 @@ def test_a_shut_down_server_runs_on_without_network_and_disk_until_all_has_retur
     assert cluster.coordinator.disk("0").durable.raft_state == b""
 
 
+CLEARS_ITS_TERM = """
+class Server:
+    def __init__(self, ends, me, persister):
+        self.current_term = 3
+        self.voted_for = None
+
+    def clear(self):
+        self.current_term = 0
+
+    kill = clear
+"""
+
+
+def test_a_server_may_clear_its_state_after_kill_but_not_before(lab):
+    cluster = lab(CLEARS_ITS_TERM)
+
+    cluster.shutdown(0)
+    cluster.sleep(1)
+    cluster.server(1).call("clear")
+    cluster.sleep(1)
+
+    assert [(breach.hosts, breach.facts["variable"]) for breach in cluster.run.breaches] == [(("1",), "current_term")]
+
+
 def test_a_thread_that_does_not_return_after_kill_is_named(lab, world):
     cluster = lab(SHUTDOWN.format(hangs=True), world=world)
     cluster.sleep(0.5)

@@ -81,6 +81,11 @@ def test_slip_days_are_spent(course, days, extensions, spent, left):
     assert ({part: each.slip_days for part, each in allowed.items()}, found) == (spent, left)
 
 
+def test_no_slip_day_is_spent_on_a_part_whose_points_are_set_by_hand(course):
+    allowed, left = with_slip_days({"2A": Allowance(points=40)}, work({"2A": 3, "2B": 2}), course)
+    assert (allowed["2A"].slip_days, allowed["2B"].slip_days, left) == (0, 2, 1)
+
+
 def test_parts_that_are_handed_in_together_spend_their_days_once(course):
     together = replace(course, due=dict.fromkeys(PARTS, course.due["2A"]))
     assert with_slip_days({}, work({"2A": 1, "2B": 1}, "same"), together)[1] == 2

@@ -121,6 +121,7 @@ def a_team_sees_one_members_exceptions(patch: pytest.MonkeyPatch) -> None:
     patch.setattr(feedback, "_in_common", lambda scores, title: in_common(scores[:1], title))
 
 
+@pytest.mark.matrix
 @pytest.mark.exhaustive(but=["a_student_is_a_name-Canvas-1"])
 @pytest.mark.parametrize(
     ("put_back", "system", "first_seed"),
