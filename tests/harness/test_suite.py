@@ -5,13 +5,14 @@ import re
 import subprocess
 import sys
 import types
+from pathlib import Path
 
 import pytest
 import typer.main
 
 from kvraft.cli import make_app
 from tester import cli
-from tests.harness import durations, shards, shell_variables, tiers
+from tests.harness import durations, shards, shell_variables, tests_of, tiers
 from tests.harness.conftest import ROOT
 
 TESTS = """
@@ -65,19 +66,46 @@ def test_an_exception_that_names_no_case_is_refused(pytester):
 
 def test_the_quick_tier_has_new_and_marked_tests_and_one_of_each_part_and_folder(pytester):
     files = {
-        "tests/a/test_a.py": {"new": 0, "measured": 0.2, "marked": 9, "short_smoke": 1, "long_smoke": 2},
+        "tests/a/test_a.py": {"new": 0, "measured": 0.2, "marked": 9, "smoke": 9},
         "tests/b/test_b.py": {"b_long": 3, "b_short": 2},
         "tests/labs/test_2a.py": {"2a_new": 0, "2a_long": 3, "2a_short": 2},
         "tests/labs/test_2b.py": {"2b": 5},
     }
-    marks = {"marked": "quick", "short_smoke": "smoke", "long_smoke": "smoke"}
+    marks = {"marked": "quick", "smoke": "smoke"}
     for file, tests in files.items():
         functions = (f"@pytest.mark.{marks.get(name, 'plain')}\ndef test_{name}(): pass" for name in tests)
         pytester.makepyfile(**{file: "\n".join(["import pytest", *functions])})
     store(pytester, {file: {f"test_{name}": s for name, s in tests.items() if s} for file, tests in files.items()})
 
-    assert passed(pytester, "--tier=quick") == ["new", "marked", "short_smoke", "b_short", "2a_new", "2a_short", "2b"]
-    assert passed(pytester, "--tier=slow") == ["measured", "long_smoke", "b_long", "2a_long"]
+    assert passed(pytester, "--tier=quick") == ["new", "marked", "smoke", "b_short", "2a_new", "2a_short", "2b"]
+    assert passed(pytester, "--tier=slow") == ["measured", "b_long", "2a_long"]
+
+
+def test_the_brief_slow_tests_can_join_the_quick_tier(pytester):
+    pytester.makepyfile(test_it=TESTS + "def test_brief(): pass\ndef test_long(): pass")
+    store(pytester, {"test_it.py": {"test_brief": 5, "test_long": 6, "test_cases[c]": 1}})
+    assert passed(pytester, "--tier=quick", "--slow-up-to=5") == ["plain", "smoke", "cases[a]", "brief"]
+
+
+def matrix_of(cases):
+    return f"""
+import pytest
+
+@pytest.mark.matrix(one_in=3)
+@pytest.mark.exhaustive(but=["0"])
+@pytest.mark.parametrize("case", {list(cases)})
+def test_it(case): pass
+"""
+
+
+def test_the_exhaustive_tier_has_a_fixed_part_of_a_matrix(pytester):
+    pytester.makepyfile(test_it=matrix_of(range(11)))
+    quick, exhaustive, rest = (passed(pytester, f"--tier={tier}") for tier in ("quick", "exhaustive", "matrices"))
+    assert (quick, len(exhaustive), len(rest)) == (["it[0]"], 4, 6)
+    assert len({*exhaustive, *rest}) == 10
+
+    pytester.makepyfile(test_it=matrix_of(reversed(range(12))))
+    assert len(set(exhaustive) - set(passed(pytester, "--tier=exhaustive"))) <= 1
 
 
 def test_tests_share_a_fixtures_time_and_only_finished_tests_are_measured(pytester, monkeypatch):
@@ -107,6 +135,48 @@ def test_tests_share_a_fixtures_time_and_only_finished_tests_are_measured(pytest
 
     expected = {"test_first": 5, "test_second": 4, "test_skipped": 7, "test_left_out": 7}
     assert json.loads(file.read_text()) == {"test_it.py": expected}
+
+
+SLOW_CASES = """
+import pytest
+
+@pytest.mark.parametrize("release", {releases})
+def test_slow(release): pass
+
+@pytest.mark.parametrize("case", ["slow", "quick"])
+def test_mixed(case): pass
+
+def test_measured(): pass
+"""
+
+
+@pytest.mark.parametrize("workers", ["0", "1"])
+def test_cases_that_are_gone_are_dropped_and_a_new_case_of_a_slow_test_is_slow(pytester, monkeypatch, workers):
+    monkeypatch.setenv("PYTHONPATH", str(ROOT))
+    pytester.makepyfile(test_it=SLOW_CASES.format(releases=[2, 3]))
+    kept = {"test_slow[2]": 2, "test_slow[3]": 4, "test_mixed[slow]": 7}
+    file = store(pytester, {"test_it.py": {"test_slow[1]": 9, **kept}})
+
+    pytester.runpytest_subprocess("-ptests.harness.suite", f"-n{workers}", "--store-durations", "-k", "measured")
+
+    stored = json.loads(file.read_text())["test_it.py"]
+    stored.pop("test_measured", None)  # on a busy machine, even this test may be slow
+    assert stored == {**kept, "test_slow[*]": 3}
+    pytester.makepyfile(test_it=SLOW_CASES.format(releases=[3, 40]))
+    assert passed(pytester, "--tier=slow", "-k", "not measured") == ["slow[3]", "slow[40]", "mixed[slow]"]
+
+
+def test_measuring_one_case_keeps_the_durations_of_the_others(pytester):
+    pytester.makepyfile(test_it=SLOW_CASES.format(releases=[2, 3]))
+    file = store(pytester, {"test_it.py": {"test_slow[2]": 2, "test_slow[3]": 4}})
+    run(pytester, "--store-durations", "test_it.py::test_slow[2]")
+    assert json.loads(file.read_text())["test_it.py"]["test_slow[3]"] == 4
+
+
+def test_no_stored_duration_is_found_by_the_number_of_a_line_in_the_manual(pytestconfig):
+    names = [name for tests in durations.stored(pytestconfig).values() for name in tests]
+    assert any(".md:" in name for name in names)
+    assert [name for name in names if re.search(r"\.md:\d+\]", name)] == []
 
 
 def test_shards_get_equal_work(pytester):
@@ -158,10 +228,43 @@ def test_the_shards_together_do_once_what_cannot_be_split():
 
 
 @pytest.mark.parametrize("target", ["test", "test-slow", "test-all"])
-def test_only_runs_nothing_but_the_tests_of_one_folder(target):
-    [command] = re.findall(r"\.venv/bin/.*", commands_of_make(target, "ONLY=tests/harness/raft").replace("\\\n", ""))
+def test_only_runs_no_tests_but_those_of_one_folder(target):
+    commands = commands_of_make(target, "ONLY=tests/harness/raft").replace("\\\n", "")
+    [command] = re.findall(r"\.venv/bin/pytest.*", commands)
     assert [word for word in command.split() if word.partition("/")[0] == "tests"] == ["tests/harness/raft"]
+    assert ("--slow-up-to 5" in command, "mypy" in commands) == (target == "test", target == "test")
     assert "no folder or file tests/nothing" in commands_of_make(target, "ONLY=tests/nothing")
+
+
+@pytest.mark.parametrize(
+    ("name", "expected"),
+    [
+        ("tester/instructor/results", "tests/harness/tester/instructor/results"),
+        ("./tester/instructor/results/", "tests/harness/tester/instructor/results"),
+        ("tester/instructor/results/write_results.py", "tests/harness/tester/instructor/results"),
+        ("tester/report/causes", "tests/harness/tester/report"),
+        ("tester/course/runs", "tests/harness/tester/instructor/term/test_exceptions.py"),
+        ("shardkv", "tests/labs/test_5a_shards.py"),
+    ],
+    ids=["a folder", "as a shell completes it", "a file", "no folder of tests", "an importer", "graded tests"],
+)
+def test_only_takes_a_place_in_the_product(name, expected):
+    places = tests_of.tests_of([name])
+    assert expected in places
+    assert not [place for place in places if place.startswith(f"{expected}/") or place == "tests/harness"]
+
+
+def test_every_folder_of_code_has_tests_and_every_listed_test_exists():
+    listing = subprocess.check_output(["git", "ls-files", "*.py", ":!tests"], cwd=ROOT, text=True)
+    folders = {Path(file).parent for file in listing.splitlines()} - {Path()}
+    assert [
+        folder for folder in folders if not tests_of._counterpart(folder) + tests_of._listed_elsewhere(folder)
+    ] == []
+    for name, patterns in tests_of._ELSEWHERE.items():
+        assert (ROOT / name).exists()
+        assert [pattern for pattern in patterns if not any((ROOT / "tests").glob(pattern))] == []
+    with pytest.raises(ValueError, match="no tests belong to LICENSE"):
+        tests_of.tests_of(["LICENSE"])
 
 
 def test_each_command_has_exactly_one_smoke_test():

@@ -63,6 +63,7 @@ WARNING_AS_A_CLUE = "old-install-obeyed"
 """The clue is a warning that cites an earlier answer."""
 
 
+@pytest.mark.matrix
 @pytest.mark.slow
 @pytest.mark.exhaustive(but=OF_EACH_PART)
 @pytest.mark.parametrize("mutant", [*OF_EACH_PART, *OF_OTHER_DESIGNS, *HARD_CASES, STUCK_LEADER, WARNING_AS_A_CLUE])

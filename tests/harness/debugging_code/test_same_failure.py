@@ -64,6 +64,7 @@ def test_debugging_code_changes_neither_the_run_nor_the_code_in_its_report(failu
     assert failure(tuple(SNIPPETS)[seed::4], seed) == failure()
 
 
+@pytest.mark.matrix
 @pytest.mark.exhaustive
 @pytest.mark.parametrize("seed", range(4, 10))
 def test_snippets_can_be_combined_freely(failure, seed):

@@ -97,6 +97,11 @@ class Block:
     def __str__(self) -> str:
         return f"{self.page.name}:{self.line}"
 
+    def test_id(self) -> str:
+        """Names the block after its first line. Its number would change with any edit above, and lose its duration."""
+        words = re.findall(r"\w+", self.text.partition("\n")[0], re.ASCII)
+        return f"{self.page.name}:{'-'.join(words[:6])}"
+
 
 @dataclass(frozen=True)
 class Command:

@@ -26,6 +26,7 @@ from tests.harness.docs.documents import (
     OWN,
     PAGES,
     ROOT,
+    Block,
     blocks_of,
     check,
     commands_of,
@@ -81,13 +82,13 @@ def skeleton(tmp_path_factory) -> Path:
     return out
 
 
-@pytest.mark.parametrize("block", of_kind("console"), ids=str)
+@pytest.mark.parametrize("block", of_kind("console"), ids=Block.test_id)
 @pytest.mark.exhaustive(but=["student.md:*", "0.md:*"])
 def test_what_a_page_says_is_printed(block, student_tree):
     check(student_tree, block)
 
 
-@pytest.mark.parametrize("block", of_kind("console", "collected only"), ids=str)
+@pytest.mark.parametrize("block", of_kind("console", "collected only"), ids=Block.test_id)
 def test_what_takes_long_selects_tests(block, run_pytest):
     for command in commands_of(block):
         program, *arguments = shlex.split(command.text)
@@ -95,14 +96,14 @@ def test_what_takes_long_selects_tests(block, run_pytest):
         assert run_pytest(*arguments, "--collect-only", "-qq", tests=str(ROOT / "tests" / "labs")).ret == 0
 
 
-@pytest.mark.parametrize("block", of_kind("console", "tree"), ids=str)
+@pytest.mark.parametrize("block", of_kind("console", "tree"), ids=Block.test_id)
 @pytest.mark.exhaustive(but=["0.md:*"])
 def test_what_a_page_says_is_printed_before_anything_is_written(block, skeleton):
     assert block.said == "skeleton"
     check(skeleton, block)
 
 
-@pytest.mark.parametrize("block", of_kind("console", "project"), ids=str)
+@pytest.mark.parametrize("block", of_kind("console", "project"), ids=Block.test_id)
 @pytest.mark.exhaustive(but=["README.md:*"])
 def test_what_a_page_says_is_printed_in_another_project(block, tmp_path):
     """Only the first block of the tutorial may start workers: that takes longer than the runs."""
@@ -164,7 +165,7 @@ def test_a_page_of_the_gallery_can_be_followed(tmp_path_factory):
 # ------------------------------------------------------------------ Python
 
 
-@pytest.mark.parametrize("block", of_kind("python"), ids=str)
+@pytest.mark.parametrize("block", of_kind("python"), ids=Block.test_id)
 def test_python_on_a_page_runs(block, monkeypatch):
     page = ModuleType("page")
     monkeypatch.setitem(sys.modules, "page", page)
@@ -182,13 +183,13 @@ def test_what_is_printed_follows_what_prints_it():
             assert (before.kind, before.page) == ("python", block.page), f"{block} follows {before}"
 
 
-@pytest.mark.parametrize("block", of_kind("python", "fragment"), ids=str)
+@pytest.mark.parametrize("block", of_kind("python", "fragment"), ids=Block.test_id)
 def test_python_that_is_a_fragment_compiles(block):
     compile("def fragment():\n" + textwrap.indent(block.text, "    "), str(block), "exec")
 
 
 @pytest.mark.parametrize(
-    "block", [each for kind in ("python", "diff", "text", "toml") for each in of_kind(kind, "file")], ids=str
+    "block", [each for kind in ("python", "diff", "text", "toml") for each in of_kind(kind, "file")], ids=Block.test_id
 )
 def test_what_is_from_a_file_is_in_it(block):
     assert block.text in (ROOT / block.said).read_text(encoding="utf-8")

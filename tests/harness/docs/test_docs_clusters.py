@@ -20,7 +20,7 @@ from types import ModuleType
 
 import pytest
 
-from tests.harness.docs.documents import DOCS, OWN, ROOT, check, commands_of, of_kind, run, settings
+from tests.harness.docs.documents import DOCS, OWN, ROOT, Block, check, commands_of, of_kind, run, settings
 from tests.harness.solutions import plant_mutant
 from tests.harness.tester.instructor.release.a_tree import copy_bytecode
 from tests.harness.waiting import eventually
@@ -85,14 +85,14 @@ def test_the_operators_guide_ends_with_a_backup(tmp_path, unused_port):
 
 
 @pytest.mark.exhaustive
-@pytest.mark.parametrize("block", of_kind("console", "cluster"), ids=str)
+@pytest.mark.parametrize("block", of_kind("console", "cluster"), ids=Block.test_id)
 def test_a_client_prints_what_a_page_says(block, nodes, quick_disks, tmp_path):
     assert block.said == "3"
     check(ROOT, block, folder=tmp_path, added={"KVRAFT_NODES": nodes})
 
 
 @pytest.mark.exhaustive
-@pytest.mark.parametrize("block", of_kind("python", "cluster"), ids=str)
+@pytest.mark.parametrize("block", of_kind("python", "cluster"), ids=Block.test_id)
 def test_a_client_in_python_does_what_a_page_says(block, nodes, quick_disks, monkeypatch):
     monkeypatch.setenv("KVRAFT_NODES", nodes)
     with contextlib.redirect_stdout(io.StringIO()) as printed:
@@ -103,7 +103,9 @@ def test_a_client_in_python_does_what_a_page_says(block, nodes, quick_disks, mon
 
 
 @pytest.mark.exhaustive
-@pytest.mark.parametrize("block", {block.text: block for block in of_kind("console", "nodes")}.values(), ids=str)
+@pytest.mark.parametrize(
+    "block", {block.text: block for block in of_kind("console", "nodes")}.values(), ids=Block.test_id
+)
 def test_nodes_that_are_started_as_a_page_says_make_a_cluster(block, tmp_path, unused_port):
     pytest.importorskip("grpc", reason="the service needs gRPC: pip install 'raftlab[service]'")
     before = OWN[OWN.index(block) - 1]
@@ -207,7 +209,7 @@ def test_the_autograder_can_be_tried_as_a_page_says(tmp_path):
 
 
 @pytest.mark.exhaustive
-@pytest.mark.parametrize("block", of_kind("console", "example"), ids=str)
+@pytest.mark.parametrize("block", of_kind("console", "example"), ids=Block.test_id)
 def test_a_worked_example_does_what_its_page_says(block, tmp_path):
     tree = checkout(tmp_path / "project", "labrpc", "tester", "tests")
     for name in (each.strip() for each in block.said.split(",")):

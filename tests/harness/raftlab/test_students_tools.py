@@ -217,6 +217,7 @@ def test_an_update_names_the_new_wheel_and_keeps_an_edit(release, tmp_path, monk
     assert ("edited = true" in (lab / "pyproject.toml").read_text()) == is_edited
 
 
+@pytest.mark.matrix
 @KINDS
 @pytest.mark.exhaustive
 def test_uv_runs_the_lab_after_an_update_and_in_a_partners_clone(release, tmp_path, monkeypatch, is_old, is_edited):
@@ -232,6 +233,7 @@ def test_uv_runs_the_lab_after_an_update_and_in_a_partners_clone(release, tmp_pa
     run(BIN / "uv", "run", *options, "python", "-c", IS_CORRECTED, folder=clone)
 
 
+@pytest.mark.matrix
 @KINDS
 @pytest.mark.exhaustive
 def test_pip_installs_the_updated_lab_without_asking_for_its_name(release, tmp_path, monkeypatch, is_old, is_edited):

@@ -85,6 +85,7 @@ def test_the_solution_of_a_release_passes_its_first_test_of_each_system(tmp_path
     assert run_graded(lab, tmp_path / "solution", tests) == {"passed": len(tests)}
 
 
+@pytest.mark.matrix
 @pytest.mark.exhaustive
 @pytest.mark.parametrize("release", COMMITS)
 def test_the_reference_passes_all_graded_tests_of_a_release(tmp_path, release):

@@ -116,7 +116,6 @@ def test_misuse_is_told_in_a_line(options, text):
     assert done.stderr.count("\n") == 1
 
 
-@pytest.mark.smoke("kvraft scenario")
 def test_the_list_says_what_each_shows():
     done = kvraft("scenario", "--list")
     assert done.returncode == 0
@@ -434,6 +433,7 @@ def test_an_outcome_is_json_and_only_kept_promises_hold():
 QUICK = ("--nodes", "3", "--clients", "8", "--election", "0.4-0.8")
 
 
+@pytest.mark.smoke("kvraft scenario")
 def test_a_sound_cluster_holds_and_leaves_nothing_behind(tmp_path):
     done = subprocess.run(
         [

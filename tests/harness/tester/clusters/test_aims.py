@@ -59,6 +59,7 @@ def missed_aims(scripts, solution, part="2D"):
     return "\n".join(lines) or "every aim is reached"
 
 
+@pytest.mark.matrix
 @pytest.mark.exhaustive(but=["50ms-go-shaped", "50ms-reference"])
 @pytest.mark.parametrize("design", DESIGNS)
 @pytest.mark.usefixtures("rpc_timeout")

@@ -67,6 +67,7 @@ MISTAKES = {
 }
 
 
+@pytest.mark.matrix
 @pytest.mark.exhaustive(but=["lock-expires-after-20-seconds"])
 @pytest.mark.parametrize("mutant", MISTAKES)
 def test_a_timeout_of_20_seconds_is_caught(tmp_path, mutant):

@@ -29,6 +29,7 @@ MUTANTS = [
 ]
 
 
+@pytest.mark.matrix
 @pytest.mark.parametrize("seed", [1, *(pytest.param(seed, marks=pytest.mark.exhaustive) for seed in range(2, 6))])
 @pytest.mark.parametrize(("mutant", "test", "rule"), MUTANTS, ids=[mutant for mutant, _, _ in MUTANTS])
 def test_a_harmful_violation_fails_with_every_seed(tmp_path, mutant, test, rule, seed):

@@ -36,6 +36,7 @@ SITUATIONS = [
 STORES = {design.name: design for design in load_all(ROOT) if design.name.startswith(("reference", "store"))}
 
 
+@pytest.mark.matrix
 @pytest.mark.exhaustive(but=["reference", "store-that-polls", "store-with-group-commit"])
 @pytest.mark.parametrize("design", STORES)
 def test_the_situations_miss_only_the_listed_aims(tmp_path, design):

@@ -42,11 +42,14 @@ SAMPLE = [
 
 
 def sample() -> Iterator[tuple[str, str]]:
-    """(design, test). Where many designs could run a test, every third one does; `make false-alarms` runs them all."""
-    for turn, test in enumerate(SAMPLE):
-        [part] = [part for part in PARTS if test in (each.name for each in graded_tests(part))]
-        names = [name for name, variant in VARIANTS.items() if part in variant.parts]
-        yield from ((name, test) for name in (names if len(names) < 3 else names[turn % 3 :: 3]))
+    """Gives each design one test of `SAMPLE`, in turns. `make false-alarms` runs all tests on all designs."""
+    part_by_test = {test.name: part for part in PARTS for test in graded_tests(part)}
+    uses = dict.fromkeys(SAMPLE, 0)
+    for name, variant in VARIANTS.items():
+        possible_tests = [test for test in SAMPLE if part_by_test[test] in variant.parts and test not in variant.lacks]
+        test = min(possible_tests, key=uses.get)
+        uses[test] += 1
+        yield name, test
 
 
 @pytest.fixture(scope="module")
@@ -55,12 +58,8 @@ def planted(tmp_path_factory) -> Callable[[str], Path]:
     return functools.cache(lambda name: plant(VARIANTS[name], tmp_path_factory.mktemp("variants") / name))
 
 
-def test_the_sample_has_every_design():
-    assert {name for name, _ in sample()} == VARIANTS.keys()
-
-
-@pytest.mark.exhaustive(but=[f"{name}-{test}" for name, test in dict(sample()).items()])
-@pytest.mark.parametrize(("name", "test"), sorted(sample()))  # a design is compiled once
+@pytest.mark.slow
+@pytest.mark.parametrize(("name", "test"), list(sample()))
 def test_a_correct_solution_of_another_design_passes(planted, name, test):
     assert attempt(test, 1, solution=planted(name)) is None
 

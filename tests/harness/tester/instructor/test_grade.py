@@ -15,6 +15,7 @@ import time
 import zipfile
 from pathlib import Path
 
+import openpyxl
 import pytest
 from typer.testing import CliRunner, Result
 
@@ -101,7 +102,6 @@ def test_a_class_gets_its_points_and_one_and_two_workers_find_the_same(folder, t
     assert len(set(seeds)) == len({fact[0] for fact in found("out")[2]}), "each run has a seed of its own"
 
 
-@pytest.mark.quick
 @pytest.mark.smoke("tester grade")
 def test_the_table_has_points_by_part_and_refusals_are_told(folder, students):
     (folder / "bad.zip").write_bytes(b"PK\3\4 nonsense")
@@ -116,6 +116,14 @@ def test_the_table_has_points_by_part_and_refusals_are_told(folder, students):
     assert {fact[0].seed for fact in facts} == {11, 12, 13}
     failed = next(fact for fact in facts if fact[5])
     assert f"tester replay {failed[0].test} --seed {failed[0].seed}\n" in failed[5]["report.txt"].decode()
+    points = json.loads(Path("out/class.json").read_text())["submissions"]["student-002"]["score"]
+    assert json.loads(Path("out/submissions/student-002/results.json").read_text())["score"] == points < 10
+    with Path("out/class.csv").open(encoding="utf-8-sig") as table:
+        names_in_table = [row[0] for row in csv.reader(table)]
+    names_in_workbook = [row[0] for row in openpyxl.load_workbook("out/class.xlsx").active.values]
+    assert names_in_table[1:] == names_in_workbook[1:] == ["bad", "student-002"]
+    for page in ("index.html", "students.csv", "submissions/student-002/report.html"):
+        assert "student-002" in Path("out", page).read_text(encoding="utf-8")
 
 
 @pytest.mark.exhaustive(but=["constructor raises"])

@@ -1,9 +1,12 @@
-"""Solutions that are safe by construction fail no rule of safety, but a real mistake among the changes still does."""
+"""Solutions that are safe by construction fail no rule of safety, but a real mistake among the changes still does.
+
+`make safe-changes` runs this file with all its cases. SAFE_CHANGES_SEED selects other pairs of changes, and other runs.
+"""
 
 from __future__ import annotations
 
 import dataclasses
-import random
+import os
 
 import pytest
 
@@ -15,13 +18,23 @@ from tests.safe_changes.families import FAMILIES
 from tests.safe_changes.family import accusations, verdicts
 from tests.safe_changes.of_raft import RAFT
 
+SEED = int(os.environ.get("SAFE_CHANGES_SEED", "1"))
 
-def sample():
-    """Returns random pairs that contain half of each family's changes. `make safe-changes` runs all of them."""
-    for family in FAMILIES:
-        names = random.Random(family.name).sample(list(family.changes), len(family.changes))
-        for pair in (names[first : first + 2] for first in range(0, len(names), 4)):
-            yield pytest.param(family, pair, id=f"{family.name}:{'+'.join(pair)}")
+
+def case_id(family, names):
+    return f"{family.name}:{'+'.join(names)}"
+
+
+def pairs_of(family):
+    return family.pairs(100 if family is RAFT else 10, SEED)
+
+
+CASES = [
+    pytest.param(family, names, id=case_id(family, names))
+    for family in FAMILIES
+    for names in [*((name,) for name in family.changes), *pairs_of(family)]
+]
+IN_CI = [case_id(family, pair) for family in FAMILIES for pair in pairs_of(family)[: 4 if family is RAFT else 1]]
 
 
 @pytest.mark.parametrize("family", FAMILIES, ids=lambda family: family.name)
@@ -31,9 +44,12 @@ def test_all_changes_of_a_family_can_be_combined_and_say_why_they_are_safe(famil
     assert [name for name, change in family.changes.items() if len(change.reason.split()) < 4] == []
 
 
-@pytest.mark.parametrize(("family", "names"), list(sample()))
+@pytest.mark.slow
+@pytest.mark.exhaustive(but=IN_CI)
+@pytest.mark.matrix(one_in=12)
+@pytest.mark.parametrize(("family", "names"), CASES)
 def test_a_safe_solution_fails_no_rule_of_safety(family, names, tmp_path):
-    assert accusations(family.write(names, tmp_path), family.tests, seed=1) == []
+    assert accusations(family.write(names, tmp_path), family.tests, SEED) == [], f"the solution is in {tmp_path}"
 
 
 def with_mistakes(*mistakes):

@@ -69,6 +69,7 @@ def test_every_mutant_fits_the_code() -> None:
         compile(mutant.source(), mutant.file, "exec")
 
 
+@pytest.mark.matrix
 @pytest.mark.exhaustive(but=["appends-in-flight-count-as-acknowledged"])
 @pytest.mark.parametrize("name", MUTANTS)
 def test_a_storm_catches_the_mutant(name: str) -> None:

@@ -46,6 +46,18 @@ def test_the_pages_are_what_the_kept_runs_show():
     assert "27 files are up to date" in result.output
 
 
+@pytest.mark.smoke("tester gallery")
+def test_a_missing_page_is_written_from_its_saved_run(tmp_path, monkeypatch):
+    first_entries = load_entries(GALLERY / "entries.toml")[:1]
+    monkeypatch.setattr(make_gallery, "load_entries", lambda _: first_entries)
+    folder = shutil.copytree(GALLERY, tmp_path / "gallery")
+    (folder / "double-vote.md").unlink()
+
+    assert command_line("gallery", "double-vote", "--out", str(folder)).exit_code == 0
+
+    assert (folder / "double-vote.md").read_text() == (GALLERY / "double-vote.md").read_text()
+
+
 @pytest.mark.exhaustive
 def test_a_changed_page_is_named_and_can_be_renewed(folder):
     page = folder / "double-vote.md"
@@ -103,7 +115,6 @@ def test_a_mistake_of_the_user_is_told(arguments, expected):
     assert expected in str(result.exception)
 
 
-@pytest.mark.smoke("tester gallery")
 def test_a_mutant_that_no_longer_fits_is_an_error(monkeypatch, tmp_path, folder):
     changed = shutil.copytree(MUTANTS, tmp_path / "mutants")
     text = (changed / "double-vote.toml").read_text()

@@ -205,6 +205,7 @@ def traced(mutant, test, seed, folder):
     return links, evidence.recording.sources, trace
 
 
+@pytest.mark.matrix(one_in=8)
 @pytest.mark.exhaustive(but=["any-log-wins", "acquire-waits-for-itself", "empty-reduce-writes-nothing"])
 @pytest.mark.parametrize(("mutant", "test", "seed"), CASES, ids=[case[0] for case in CASES])
 def test_each_row_ran_in_that_call_in_that_order_with_those_values(mutant, test, seed, tmp_path):

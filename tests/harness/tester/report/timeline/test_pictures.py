@@ -42,6 +42,7 @@ def test_the_default_report_has_the_picture(mutant, tmp_path):
     assert drawn(report) in "\n".join(map(str.rstrip, short_report(report, place="").splitlines()))
 
 
+@pytest.mark.matrix
 @pytest.mark.exhaustive
 @pytest.mark.parametrize("mutant", sample(20))
 def test_a_picture_fits_into_80_columns(mutant, tmp_path):

@@ -102,6 +102,8 @@ def test_a_handler_that_hangs_is_blamed_though_the_peers_owe_answers_too(tmp_pat
     assert verdict.hosts == ("0",)
 
 
+@pytest.mark.matrix
+@pytest.mark.exhaustive(but=["reference", "actor", "async", "habits-from-go", "vote-with-entries"])
 @pytest.mark.parametrize("name", RAFTS)
 def test_a_correct_design_is_not_accused(name, tmp_path):
     search = Search(Options(solution=plant(RAFTS[name], tmp_path)), "2D")
@@ -115,6 +117,16 @@ def test_a_correct_design_is_not_accused(name, tmp_path):
 
 
 @pytest.mark.smoke("tester dialogues")
+def test_the_command_reports_a_violation_with_its_code_and_a_replay_command(tmp_path):
+    solution = plant_mutant("double-vote", tmp_path)
+
+    code, printed = run_tester("dialogues", "2A", "--seed=1", f"--solution={solution}")
+
+    assert code == 1
+    for part in ("one-vote", "raft/raft.py:", "replay  tester dialogues"):
+        assert part in printed
+
+
 def test_a_field_that_cannot_be_learned_is_named(tmp_path):
     code, printed = run_tester(
         "dialogues", "--runs=1", "--seed=1", f"--solution={RAFTS['actor'].plant(ROOT, tmp_path)}"
@@ -123,7 +135,6 @@ def test_a_field_that_cannot_be_learned_is_named(tmp_path):
     assert "is_next" in printed
 
 
-@pytest.mark.smoke("tester hunt")
 def test_a_hunt_begins_with_dialogues_and_their_report_replays(tmp_path, monkeypatch):
     grant = "granted = self._grant_vote_locked(args)"
     old_vote = f"old = self.voted_for; {grant} or (old, self.current_term) == (args.candidate_id, args.term)"

@@ -44,6 +44,7 @@ def script(*steps: Step) -> Script:
     return Script(steps, first_term=300)
 
 
+@pytest.mark.matrix
 @pytest.mark.exhaustive(but=SAMPLE)
 @pytest.mark.parametrize("changes", [*RAFT.changes, *PAIRS])
 def test_a_raft_that_is_safe_by_construction_breaks_no_safety_rule(changes, tmp_path):

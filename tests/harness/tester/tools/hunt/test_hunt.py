@@ -218,6 +218,8 @@ def assert_replays(pytester, printed):
     assert f"hash {digest}" in result.stdout.str()
 
 
+@pytest.mark.smoke("tester hunt")
+@pytest.mark.slow(but=[""])
 @pytest.mark.parametrize("more", ["", "--no-shrink", "-n 2"])
 def test_a_finding_is_reported_with_a_command_that_replays_it(project, pytester, more):
     project(tries=1, faults=("disconnect",))

@@ -147,6 +147,7 @@ WITHOUT_ROLES = "one-thread", "pre-vote", "preferred-leader"
 """Designs that only record whether they lead. That field is found once there has been a leader."""
 
 
+@pytest.mark.matrix(one_in=8)
 @pytest.mark.exhaustive(but=["reference"])
 @pytest.mark.parametrize("design", RAFTS)
 def test_the_scenes_show_the_papers_figures_on_every_correct_raft(play, tmp_path, monkeypatch, design):

@@ -488,13 +488,23 @@ def test_a_shrunk_run_says_that_its_test_has_changed(run_pytest, pytester):
     assert ["test_fast_backup has changed since" in each for each in said] == [True, False]
 
 
+@pytest.mark.smoke("tester shrink")
+def test_the_command_reports_a_shrunk_run_and_saves_it(pytester, tmp_path):
+    solution = planted("double-vote", tmp_path)
+
+    code, text = run_tester("shrink", "test_many_elections", "--seed=0", "--budget=20runs", f"--solution={solution}")
+
+    file = ".raftlab/shrunk/test_many_elections-0.json"
+    assert (code, "one-vote" in text, f"--shrunk {file}" in text) == (0, True, True), text
+    assert ShrunkRun.load(pytester.path / file).test == "test_many_elections"
+
+
 def test_a_shrunk_run_is_of_one_test(run_pytest, pytester):
     (pytester.path / "GOOD").write_text(json.dumps(GOOD))
     result = run_pytest("--shrunk", "GOOD", "-k", "re_election")
     assert "--shrunk GOOD is a run of t, not of test_re_election" in result.stdout.str()
 
 
-@pytest.mark.smoke("tester shrink")
 @pytest.mark.parametrize(
     ("arguments", "expected"),
     [
