@@ -4,7 +4,7 @@
                                                              +--runs/--> jobs --> outcomes in grades.sqlite --> scores
     a folder, archive or repository --submission/--> files --+
 
-`check/` runs these steps on a student's own work, and `tester.instructor.grade` runs them on a class, so both give the
+`check/` runs these steps on a student's own work, and an instructor's grading runs them on a class, so both give the
 same points for the same seeds. The rules always come from the course, and never from a submission.
 
 `update/` is independent of grading. It creates a lab, and later replaces the lab's tests and handouts with corrected
