@@ -67,21 +67,27 @@ def test_a_backlog_is_reported_even_if_all_operations_began_in_the_end(late):
     assert (f"up to {late} operations were waiting" in remarks) is bool(late)
 
 
+GETS = (*QUICK, *OPEN_LOOP, "--read-share", "1")  # a put may wait for a busy disk longer than this load lasts
+
+
+def test_the_memory_of_its_own_node_is_measured(tmp_path):
+    file = tmp_path / "result.json"
+    done = kvraft("bench", "--nodes", "1", *GETS, "--warm-up", "0", "--json", str(file))
+    assert done.returncode == 0, done.stderr
+    facts = json.loads(file.read_text())["facts"]
+    assert facts["cluster"]["memory_bytes"] > 0
+    assert "cpu_an_operation" not in facts["cluster"], "the nodes' share is not known"
+
+
 @pytest.mark.exhaustive
 def test_a_cluster_of_its_own(tmp_path):
     file = tmp_path / "result.json"
-    gets = (*QUICK, *OPEN_LOOP, "--read-share", "1")  # a put may wait for a busy disk longer than this load lasts
-    done = kvraft("bench", "--nodes", "3", *gets, "--data", str(tmp_path / "data"), "--json", str(file), "--plain")
+    done = kvraft("bench", "--nodes", "3", *GETS, "--data", str(tmp_path / "data"), "--json", str(file), "--plain")
     assert done.returncode == 0, done.stderr
     facts = json.loads(file.read_text())["facts"]
     assert facts["fsync"]["p50"] > 0
     assert facts["cluster"]["nodes"] == 3
     assert facts["cluster"]["cpu_an_operation"] > 0
-    done = kvraft("bench", "--nodes", "1", *gets, "--warm-up", "0", "--json", str(file))
-    assert done.returncode == 0, done.stderr
-    facts = json.loads(file.read_text())["facts"]
-    assert facts["cluster"]["memory_bytes"] > 0
-    assert "cpu_an_operation" not in facts["cluster"], "the nodes' share is not known"
     done = kvraft("bench", "--nodes", "3", *QUICK, "--data", str(tmp_path / "data"))
     assert (done.returncode, done.stdout) == (2, "")
     assert "is not empty" in done.stderr

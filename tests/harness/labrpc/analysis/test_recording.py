@@ -6,6 +6,7 @@ import textwrap
 
 import pytest
 
+from labrpc.analysis.recording.recording import Recording
 from labrpc.wire.journal import Applied, Saving, Sent
 from tester.clusters.cluster import Cluster
 from tester.clusters.run import Options, Plan, Run, Stretch
@@ -103,6 +104,11 @@ def test_a_cycle_is_shown_and_followed_only_so_far(changes):
     [(_, value, _, _)] = changes("self.items.append(self.items)")
     assert "…" in value
     assert len(value) < 400
+
+
+def test_a_recording_covers_the_moments_at_both_its_ends():
+    recording = Recording(begin=5, end=9)
+    assert [at for at in range(12) if recording.covers(at)] == [5, 6, 7, 8, 9]
 
 
 def test_a_recording_that_begins_late_has_the_older_fields_too(changes):

@@ -212,6 +212,13 @@ def test_warnings_of_the_lab_are_pytest_warnings(run_pytest, tmp_path):
     )
 
 
+def test_a_run_that_was_repeated_because_of_a_busy_machine_says_so(run_pytest, monkeypatch):
+    monkeypatch.setattr("tester.plugin.running.judge_fairly", lambda attempt: "the test was run once more")
+    result = run_pytest("-k", "test_initial_election", "--seed", "1")
+    assert result.ret == 0
+    assert "LabWarning: the test was run once more" in result.stdout.str()
+
+
 def test_the_exit_of_one_script_does_not_hide_that_of_another(run_pytest, tmp_path):
     (tmp_path / "node.py").write_text("import sys\nsys.exit(int(sys.argv[1]))")
     (tmp_path / "test_exits.py").write_text(

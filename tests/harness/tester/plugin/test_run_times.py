@@ -28,6 +28,11 @@ def test_the_next_session_knows_what_each_test_takes_and_its_first_failure(sessi
     assert session().records() == {"a": Record(2.0, 3, 2, failed_seed=1), "b": Record(5.0, 1, 0)}
 
 
+def test_saving_twice_counts_each_run_once(session):
+    session(("a", 1.0, False)).save()
+    assert session().records() == {"a": Record(1.0, 1, 1, failed_seed=0)}
+
+
 def test_a_test_that_passes_loses_its_seed_and_keeps_its_counts(session):
     session(("a", 1.0, False))
     session(("a", 3.0, True))

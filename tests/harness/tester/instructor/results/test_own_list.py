@@ -132,6 +132,19 @@ def test_the_xml_of_other_programs_is_filled(old, new):
     assert values("A2:C3") == ["ann", 12.46, 20, "bob", 7.5, 27]
 
 
+def test_a_cell_without_a_position_is_replaced_and_not_written_twice():
+    book = class_book()
+    book.active["C2"] = 4711
+    book.active["D2"] = 77
+    save(book)
+    replace_in_sheet(rb' r="\w+"', b"")
+
+    run("class.xlsx", "class.xlsx")
+
+    assert values("A2:E2") == ["ann", 12.46, 20, 77, None]
+    assert b"4711" not in files_in("class.xlsx")[SHEET]
+
+
 def test_the_points_go_into_the_sheet_and_the_column_that_were_read():
     book = openpyxl.Workbook()
     book.active.sheet_state = "hidden"

@@ -84,6 +84,13 @@ def test_an_upload_of_two_parts_does_not_show_the_team_what_a_member_did_alone(c
     assert ("33.35 of 100 points" in text, "2A" in text) == (True, False)
 
 
+@pytest.mark.parametrize(("parts", "has_a_grade"), [("2B", True), ("2A,2B", False)])
+def test_a_teams_report_has_the_uploaded_grade_only_if_the_team_did_all_its_parts(course, parts, has_a_grade):
+    course.grade("2B", [File(SYSTEMS["Moodle"][0])])
+    [text] = reports(course, MOODLE, parts, teams=TEAMS, most=7)
+    assert (" of 7" in text) == has_a_grade
+
+
 def test_in_an_assignment_without_groups_each_member_gets_a_report_of_their_own(course):
     course.grade("2B", [File("lab-2b-red")], "lab-2b-submissions", teams=TEAMS)
     except_for(course, "Bo Booth,2B,,,-5,sick")

@@ -23,6 +23,7 @@ from tester.tools.hunt.never_ran import never_ran
 from tester.tools.hunt.placements import Placements, faults_of
 from tester.tools.hunt.search import LONG_S, Hunt, hunt_graded
 from tester.tools.hunt.seeds import Seeds
+from tester.tools.hunt.suspects import Suspects
 from tester.tools.hunt.trials import Target, Trial, TrialResult
 from tester.tools.shrink.shrunk_run_file import ShrunkRun
 from tests.harness.conftest import ROOT
@@ -330,6 +331,13 @@ def test_a_shrunk_run_can_end_at_a_breach(falling_index, run_pytest, tmp_path):
     ShrunkRun("test_initial_election", 1, {}, breaches_fail=True).save(file := tmp_path / "run.json")
     result = run_pytest("-k", "test_initial_election", "--shrunk", str(file), "--solution", falling_index)
     assert f"rule {FIGURE_2.name}" in flattened(result.stdout.str())
+
+
+def test_no_run_is_aimed_at_a_test_that_the_hunt_has_dropped():
+    suspects = Suspects()
+    suspects.learn(Trial(STORM, 1), TrialResult(cost=600, is_stormy=True, suspects=(IS_IMPLEMENTED.broken("waived"),)))
+    assert suspects.next([CHEAP]) is None
+    assert suspects.next([CHEAP, STORM]).target == STORM
 
 
 def test_a_harmless_warning_gets_ever_less_of_the_work():
