@@ -176,7 +176,7 @@ def test_a_server_in_the_projects_own_raft_is_tested(wheel, tmp_path):
     assert "raft/office.py:14" in printed
 
 
-@pytest.mark.matrix(one_in=2)
+@pytest.mark.matrix
 @pytest.mark.exhaustive
 @pytest.mark.parametrize("layout", ["flat", "src"])
 @pytest.mark.parametrize("source", ["git", "wheel"])

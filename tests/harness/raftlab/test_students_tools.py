@@ -120,6 +120,7 @@ def test_pulse(own_cluster):
 """
 
 
+@pytest.mark.matrix
 @pytest.mark.exhaustive(but=["this-virtual"])
 @pytest.mark.parametrize("clock", ["virtual", "real"])
 @pytest.mark.parametrize("version", ["", "3.15"], ids=["this", "newest"])

@@ -85,7 +85,7 @@ def test_the_solution_of_a_release_passes_its_first_test_of_each_system(tmp_path
     assert run_graded(lab, tmp_path / "solution", tests) == {"passed": len(tests)}
 
 
-@pytest.mark.matrix
+@pytest.mark.matrix(one_in=10)
 @pytest.mark.exhaustive
 @pytest.mark.parametrize("release", COMMITS)
 def test_the_reference_passes_all_graded_tests_of_a_release(tmp_path, release):
@@ -144,6 +144,7 @@ def test_a_marker_with_hashes_of_contents_tells_a_comment_from_an_edit(tmp_path)
     assert not marker.matches(path, tests + b"LIMIT = 1")
 
 
+@pytest.mark.matrix
 @pytest.mark.slow
 @pytest.mark.exhaustive(but=["0.3.0"])
 @pytest.mark.parametrize("release", ["0.3.0", "0.4.0", "0.5.0", "0.6.0", "0.7.0"])

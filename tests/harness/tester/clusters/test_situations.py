@@ -53,7 +53,7 @@ def test_every_situation_belongs_to_a_graded_test():
     assert {*SITUATIONS, *submits.__all__, *service_races.__all__} <= set(re.findall(r"\.(\w+)", marks))
 
 
-@pytest.mark.matrix(one_in=8)
+@pytest.mark.matrix(one_in=16)
 @pytest.mark.exhaustive(but=["snapshot-with-entries"])
 @pytest.mark.parametrize("design", RAFTS)
 def test_no_correct_design_fails_and_the_usual_ones_get_no_warning(tmp_path, design):

@@ -46,7 +46,7 @@ def test_all_changes_of_a_family_can_be_combined_and_say_why_they_are_safe(famil
 
 @pytest.mark.slow
 @pytest.mark.exhaustive(but=IN_CI)
-@pytest.mark.matrix(one_in=12)
+@pytest.mark.matrix(one_in=24)
 @pytest.mark.parametrize(("family", "names"), CASES)
 def test_a_safe_solution_fails_no_rule_of_safety(family, names, tmp_path):
     assert accusations(family.write(names, tmp_path), family.tests, SEED) == [], f"the solution is in {tmp_path}"

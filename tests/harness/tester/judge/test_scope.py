@@ -72,6 +72,7 @@ def test_a_rule_warns_once_where_it_costs_no_points(tmp_path, mutant, rule, warn
         assert Verdict.of(made.error).rule == rule
 
 
+@pytest.mark.matrix
 @pytest.mark.exhaustive(but=["append-not-saved-saves-2C"])
 @pytest.mark.parametrize(
     ("mutant", "feature", "part"),
