@@ -144,10 +144,23 @@ def test_a_marker_with_hashes_of_contents_tells_a_comment_from_an_edit(tmp_path)
     assert not marker.matches(path, tests + b"LIMIT = 1")
 
 
+@pytest.mark.slow
+@pytest.mark.parametrize(("release", "course"), [("0.8.0", "course"), ("0.9.0", "term")])
+def test_students_still_get_all_pages_of_a_course(tmp_path, monkeypatch, release, course):
+    monkeypatch.chdir(unpack(release, tmp_path) / course)
+    pages = {file: file.read_bytes() for file in Path("docs/handouts").iterdir()}
+    assert pages
+
+    exit_code, printed = run_tester("release", "new-lab", "--course", "course.toml")
+
+    assert exit_code == 0, printed
+    assert {file: ("new-lab" / file).read_bytes() for file in pages} == pages
+
+
 @pytest.mark.matrix
 @pytest.mark.slow
 @pytest.mark.exhaustive(but=["0.3.0"])
-@pytest.mark.parametrize("release", ["0.3.0", "0.4.0", "0.5.0", "0.6.0", "0.7.0"])
+@pytest.mark.parametrize("release", ["0.3.0", "0.4.0", "0.5.0", "0.6.0", "0.7.0", "0.8.0"])
 def test_a_small_lab_is_updated_and_keeps_the_students_code(tmp_path, monkeypatch, release):
     source, lab = check_out(release, tmp_path / "source"), tmp_path / "lab"
     environment = {**outside_of_pytest(), "PYTHONPATH": str(source)}

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import csv
+import io
 import json
 import shutil
 import zlib
@@ -12,6 +13,7 @@ from unittest import mock
 
 import msgspec
 import pytest
+from rich.console import Console
 
 from labrpc.errors import UsageError
 from tester.base.course_parts import course_races
@@ -19,13 +21,15 @@ from tester.course.rules.course_rules import LateRule, load_course
 from tester.course.runs.grades_database import Store
 from tester.course.runs.scores import PartScore, SubmissionScore
 from tester.course.submission.submission import Submission
+from tester.instructor.course_secret import guard_secret
 from tester.instructor.results.results_folder import is_edited
 from tester.instructor.results.written_grades import Cell, Held, WrittenGrades, is_written_file
 from tester.instructor.term.changed_tests import outdated_results
 from tester.instructor.term.facts import Facts, stored_course
-from tester.instructor.term.todays_rules import _POLICIES, CourseFile
+from tester.instructor.term.todays_rules import _POLICIES, CourseFile, _stamps
 from tests.harness.own_pytest import run_tester
 from tests.harness.released.releases import assert_contains, hand_ins_of, rows_of, unpack
+from tests.harness.report_reading import flattened
 
 WITH_LISTS = {"ann": "48", "bob": "45", "cid": "42", "dee": "54"}
 POINTS = {
@@ -39,6 +43,7 @@ POINTS = {
     "0.6.0/term": {"ann": "48", "bo": "45"},
     "0.7.0/term": {"ann": "48", "bo": "47.5"},
     "0.8.0/term": {"ann": "48", "bo": "49"},
+    "0.9.0/term": {"ann": "48", "bo": "38"},
 }
 """Each stored grading, with the points that its release gave."""
 
@@ -90,6 +95,7 @@ def test_the_facts_of_a_grading_are_read_field_by_field(enter, course):
     with Store(grades) as store:
         read = {**vars(Facts.load(store)), "course": stored_course(store).as_json()}
         read["course file"] = CourseFile.load(store)
+        read["course stamps"] = {part: list(stamp) for part, stamp in _stamps(store).items()}
         read["policies"] = json.loads(store.fact(_POLICIES, "{}"))
         assert store.suite == stored["suite"]
     rules = json.loads(stored["course"])
@@ -235,11 +241,35 @@ def test_a_term_keeps_the_cost_of_its_risks(enter):
     assert column_of("2A/upload.csv", "Grade", "Full name") == {"ann": "80", "bo": "79.17"}
 
 
-def test_a_term_with_a_harmful_risk_gives_the_same_upload(enter):
-    enter("0.8.0/term")
+@pytest.mark.parametrize(("course", "grade"), [("0.8.0/term", "81.67"), ("0.9.0/term", "63.33")])
+def test_a_term_with_a_harmful_risk_gives_the_same_upload(enter, course, grade):
+    enter(course)
     Path("2A/upload.csv").unlink()
     succeed("gradebook --parts 2A")
-    assert column_of("2A/upload.csv", "Grade", "Full name") == {"ann": "80", "bo": "81.67"}
+    assert column_of("2A/upload.csv", "Grade", "Full name") == {"ann": "80", "bo": grade}
+
+
+@pytest.mark.parametrize("command", ["grade 2A/submissions --parts 2A", "handouts --no-pdf"])
+def test_a_term_keeps_another_course_file_from_overwriting_its_files(enter, command):
+    hand_ins_of(enter("0.9.0/term"), Path("2A/submissions"))
+    Path("other.toml").write_text(Path("course.toml").read_text().replace("runs = 1", "runs = 2"))
+
+    code, printed = run_tester(*command.split(), "--course", "other.toml")
+
+    assert code == 2
+    assert "belong to course.toml" in flattened(printed)
+
+
+@pytest.mark.parametrize(("secret", "is_warned"), [(None, False), ("ab" * 32, True)], ids=["original", "another"])
+def test_a_term_recognises_its_secret(enter, secret, is_warned):
+    enter("0.9.0/term")
+    if secret:
+        Path("secret").write_text(secret)
+    console = Console(file=io.StringIO())
+
+    guard_secret(console, Path("course.toml"), Path("secret"))
+
+    assert ("differs from the course's original secret" in flattened(console.file.getvalue())) == is_warned
 
 
 @pytest.mark.parametrize(("course", "runs"), [("0.7.0/term", 20), ("0.8.0/term", 4)])
