@@ -11,12 +11,13 @@ from pathlib import Path
 from tempfile import TemporaryFile
 from typing import Any
 
+from rich.console import Console
 from rich.text import Text
 
 from tester.engine.graded import graded_test
 from tester.engine.pytest_command import start_pytest
 from tester.instructor import mutants
-from tester.instructor.matrix.report_figures import printed_report
+from tester.instructor.matrix.report_figures import COLUMNS, printed_report
 from tester.report.timeline.terminal_svg import svg
 
 __all__ = ["FILE", "MISTAKE", "SEED", "TEST", "picture"]
@@ -38,7 +39,8 @@ def picture() -> str:
     box = [*screen[row("╭") : row("╰") + 1], Text()]
     diagram = screen[row("What happened") : row("[1]")]
     faulty_call = screen[row("[2]") : row("[3]")]
-    lines = [*box, *diagram, *gap, *faulty_call, *gap, screen[row("replay ")]]
+    replay = screen[row("replay ")].wrap(Console(), COLUMNS)
+    lines = [*box, *diagram, *gap, *faulty_call, *gap, *replay]
     width = max(line.cell_len for line in lines)
     return svg(lines, width=width, title=f"The failure report of {TEST} with seed {SEED}")
 
