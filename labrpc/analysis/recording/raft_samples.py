@@ -28,7 +28,7 @@ _DEEPEST = 3
 _SEARCHED_ENTRIES = 40
 """A command is looked for among this many of a list's last entries."""
 _MOST_SAMPLES = 20_000
-"""This bounds the memory for one incarnation. Its later state is unknown."""
+"""This bounds the memory for one incarnation."""
 _MOST_READ_ENTRIES = 10_000_000
 """This bounds the time in the same way. Each sample reads the whole log, which may keep growing."""
 
@@ -94,6 +94,8 @@ class RaftSampler:
         self.samples: list[Sample] = []
         self.anchors: list[Anchor] = []
         self.has_snapshot = False
+        self.has_given_up = False
+        """Whether a limit on memory or time has ended the sampling."""
         self.role_by_constant: dict[Scalar, str] = {}
         for namespace in namespaces:
             for name, value in namespace.items():
@@ -103,16 +105,14 @@ class RaftSampler:
         self._anchored_lists: dict[str, dict[str, EntryList]] = {}
         """The lists at the latest anchor of each source. Another anchor in the same lists would add nothing."""
         self._read_entries = 0
-        self._has_given_up = False
 
     def take(self, raft: object, at: int, order: int, *, is_calm: bool) -> None:
         """Adds a sample if anything has changed."""
-        if self._has_given_up:
+        self.has_given_up |= len(self.samples) >= _MOST_SAMPLES or self._read_entries >= _MOST_READ_ENTRIES
+        if self.has_given_up:
             return
         sample = Sample(at, order, {}, {}, self.has_snapshot, is_calm)
-        self._has_given_up = len(self.samples) >= _MOST_SAMPLES or self._read_entries >= _MOST_READ_ENTRIES
-        if not self._has_given_up:  # or else the empty sample says that the state is unknown from now on
-            self._fill(sample, raft)
+        self._fill(sample, raft)
         if self.samples and _are_alike(self.samples[-1], sample):
             self.keep(is_calm=is_calm)
         else:
@@ -146,7 +146,7 @@ class RaftSampler:
 
     def anchor(self, raft: object, source: str, index: int, command: object) -> None:
         """Notes where each list has `command`, to which the server has just given `index`."""
-        if command is None or not self.samples or self._has_given_up:
+        if command is None or not self.samples or self.has_given_up:
             return
         if self._anchored_lists.get(source) == self.samples[-1].lists and source != "start":
             return

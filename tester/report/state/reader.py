@@ -24,8 +24,12 @@ def read_states(recorder: Recorder, trace: RunTrace) -> None:
     recording = recorder.recording
     recording.attributes = _attributes(scalars, logs)
 
-    write_times = WriteTimes(recording)
-    states = (state for sampler in samplers for state in write_times.dated(_states_of(sampler, scalars, logs)))
+    if any(sampler.has_given_up for sampler in samplers):
+        # Beside lanes that show their roles, a leader that is no longer observed would seem to have stepped down.
+        states = (ServerState(0, 0, sampler.host) for sampler in samplers)
+    else:
+        write_times = WriteTimes(recording)
+        states = (state for sampler in samplers for state in write_times.dated(_states_of(sampler, scalars, logs)))
     copies = recorder.observations.restarted_copies.values()
     recording.states = sorted((state for state in states if state.at <= trace.end), key=lambda state: state.at)
     recording.restarted_copies = [state for sampler in copies for state in _states_of(sampler, scalars, logs)]

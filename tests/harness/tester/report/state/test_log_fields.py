@@ -92,7 +92,7 @@ def test_a_term_that_is_overwritten_in_place_is_seen():
     assert logs(sampler) == [WHOLE, Log(1, ((3, 2),))]
 
 
-def test_the_state_is_unknown_once_a_growing_log_has_been_read_too_often(monkeypatch):
+def test_the_sampling_ends_once_a_growing_log_has_been_read_too_often(monkeypatch):
     monkeypatch.setattr(raft_samples, "_MOST_READ_ENTRIES", 10)
     raft, sampler = SimpleNamespace(log=[]), RaftSampler("0", PlainValues(()))
 
@@ -100,4 +100,5 @@ def test_the_state_is_unknown_once_a_growing_log_has_been_read_too_often(monkeyp
         raft.log.append((1, at))
         sampler.take(raft, at, at, is_calm=True)
 
-    assert [(sample.at, bool(sample.lists)) for sample in sampler.samples[-2:]] == [(4, True), (5, False)]
+    assert sampler.has_given_up
+    assert [sample.at for sample in sampler.samples] == [1, 2, 3, 4]

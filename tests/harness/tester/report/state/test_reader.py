@@ -7,7 +7,8 @@ import re
 import msgspec
 import pytest
 
-from labrpc.analysis.recording.recording import NOT_LEADER, Recording
+from labrpc.analysis.recording import raft_samples
+from labrpc.analysis.recording.recording import NOT_LEADER, Recording, Variable
 from tester.clusters.raft_cluster import RaftCluster
 from tester.clusters.run import Options, Plan, Run, Stretch
 from tester.instructor import correct_designs
@@ -101,6 +102,16 @@ def test_other_names_give_the_same_states(replacements, original, tmp_path):
     trace, _ = observed(tmp_path, replacements=replacements)
 
     assert history(trace, "role", "term", "commit", "log") == history(original[0], "role", "term", "commit", "log")
+
+
+@pytest.mark.parametrize(("limit", "value"), [("_MOST_SAMPLES", 30), ("_MOST_READ_ENTRIES", 300)])
+def test_no_state_is_shown_if_a_server_was_not_observed_to_the_end(limit, value, monkeypatch, tmp_path):
+    monkeypatch.setattr(raft_samples, limit, value)
+
+    trace, recording = observed(tmp_path)
+
+    assert not trace.states
+    assert recording.attributes[Variable.TERM] == ["current_term"]
 
 
 @pytest.mark.parametrize(
