@@ -35,13 +35,20 @@ def _has_made_a_row(failure: Failure, link: Link, site: str) -> bool:
     if report.verdict.place in sites:
         return True
     origin = recording.origins.get(link.event)
-    # A result leaves the host after its call has returned, so no statement is on the stack any more.
-    if origin is not None and origin.host == link.host and (sites & {*origin.stack} or not origin.stack):
+    if origin is not None and origin.host == link.host and (sites & {*origin.stack} or _returns(failure, link, site)):
         return True
     rows = [row for row in report.story.events if row.host == link.host and row.kind in (Kind.CHANGE, Kind.ROLE)]
     last_row_at = max((row.at for row in rows), default=-1)
     writes = (change.origin for change in recording.changes if change.origin.host == link.host)
     return any(sites & {*write.stack[:1]} and min(write.at, report.trace.end) <= last_row_at for write in writes)
+
+
+def _returns(failure: Failure, link: Link, site: str) -> bool:
+    """Whether `site` returns the call's result. The stack of a result has only the last statement, even of a helper."""
+    sources = SourceLines(failure.evidence.recording.sources)
+    is_in_the_function = sources.function(site) == link.function.partition("(")[0]
+    is_result = type(failure.events[link.event - 1]) is Returned
+    return is_result and is_in_the_function and sources[site].text.startswith("return")
 
 
 def _has_arrived(failure: Failure, link: Link) -> bool:
