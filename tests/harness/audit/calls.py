@@ -35,7 +35,8 @@ def _has_made_a_row(failure: Failure, link: Link, site: str) -> bool:
     if report.verdict.place in sites:
         return True
     origin = recording.origins.get(link.event)
-    if origin is not None and origin.host == link.host and (sites & {*origin.stack} or _returns(failure, link, site)):
+    is_of_the_host = origin is not None and origin.host == link.host
+    if is_of_the_host and (sites & {*origin.stack} or _ends_in_a_helper(failure, link, site)):
         return True
     rows = [row for row in report.story.events if row.host == link.host and row.kind in (Kind.CHANGE, Kind.ROLE)]
     last_row_at = max((row.at for row in rows), default=-1)
@@ -43,12 +44,17 @@ def _has_made_a_row(failure: Failure, link: Link, site: str) -> bool:
     return any(sites & {*write.stack[:1]} and min(write.at, report.trace.end) <= last_row_at for write in writes)
 
 
-def _returns(failure: Failure, link: Link, site: str) -> bool:
-    """Whether `site` returns the call's result. The stack of a result has only the last statement, even of a helper."""
-    sources = SourceLines(failure.evidence.recording.sources)
-    is_in_the_function = sources.function(site) == link.function.partition("(")[0]
-    is_result = type(failure.events[link.event - 1]) is Returned
-    return is_result and is_in_the_function and sources[site].text.startswith("return")
+def _ends_in_a_helper(failure: Failure, link: Link, site: str) -> bool:
+    """Whether `site` is the last line of a call whose result came right after a statement of another function.
+
+    A result leaves the host after its call has returned, so its origin has only that statement instead of a stack.
+    """
+    recording, function = failure.evidence.recording, link.function.partition("(")[0]
+    function_at = SourceLines(recording.sources).function
+    if type(failure.events[link.event - 1]) is not Returned:
+        return False
+    own_sites = [line.site for line in link.lines if function_at(line.site) == function]
+    return own_sites[-1:] == [site] and function_at(recording.origins[link.event].stack[0]) != function
 
 
 def _has_arrived(failure: Failure, link: Link) -> bool:
