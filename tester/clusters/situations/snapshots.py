@@ -260,7 +260,8 @@ def restart_after_a_snapshot(stage: Stage) -> None:
     stage.slow_down_disk(2, 0)
     stage.end_faults()
     # If a design has messages of its own, the judge can tell that a follower is behind only once it has answered.
-    stage.cluster.wait_until(lambda: stage.has_applied(2, SNAPSHOT_AT + 1), within=1)
+    if not stage.cluster.wait_until(lambda: stage.has_applied(2, SNAPSHOT_AT + 1), within=1):
+        stage.cluster.demand_snapshot_kept(2, SNAPSHOT_AT)
     converge(stage.cluster)
     stage.aim("the leader stays the same", stage.shown_term(2) == term)
 

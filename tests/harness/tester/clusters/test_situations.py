@@ -211,6 +211,12 @@ def test_a_follower_may_save_a_snapshot_late_if_its_leader_backs_up_again(tmp_pa
     assert play(snapshots.restart_after_a_snapshot, solution=tmp_path)[:2] == ("", [])
 
 
+def test_a_leader_that_retries_a_lost_snapshot_without_a_pause_fails_before_the_long_wait(tmp_path):
+    solution = plant_mutant("installed-snapshot-waits-for-next-save", tmp_path)
+    with pytest.raises(AssertionError, match="since its restart it rejects the entries after that index"):
+        play(snapshots.restart_after_a_snapshot, solution=solution)
+
+
 def test_the_save_of_a_resumed_thread_is_probed(tmp_path):
     solution = go_shaped(tmp_path, ("if index <= self.snap_index:", "if False:"))
     with pytest.raises(AssertionError) as caught:
