@@ -23,7 +23,8 @@ _HANDLER = "raftlab.similar"
 
 _SIMILAR = {
     "§": "section ", "…": "...",
-    "◄": "<", "►": ">", "←": "<", "→": ">", "«": "<", "»": ">", "✕": "x", "✗": "X", "↻": "*", "⏎": "/",
+    "◄": "<", "►": ">", "←": "<", "→": ">", "«": "<", "»": ">", "↻": "*", "⏎": "/",
+    "✕": "x", "✗": "X", "○": "o",
     "█": "#", "┃": "#", "╏": "!", "┊": ":", "┋": "=", "╎": ";", "╌": ".", "┄": ".",
     "×": "x", "µ": "u", "·": ".", "•": "*", "–": "-", "—": "-", "−": "-", "“": '"', "”": '"', "‘": "'", "’": "'",
     "\N{NO-BREAK SPACE}": " ",
@@ -32,7 +33,7 @@ _SIMILAR = {
 _GAP = re.compile(r"([ -~\x1b]*?)( {2,}(?=[^ \n])| (?=(?:\x1b\[[\d;]*m)*[│┃╏┊┋╎]))")
 """Matches the rest of a column's text, and the spaces before the next column."""
 
-_DRAWING = re.compile(r"[^\n]*?[│┃╏┊┋╎◄►✕╮]")
+_DRAWING = re.compile(r"[^\n]*?[│┃╏┊┋╎◄►✕○╮]")
 """Matches the rest of a line that has a lane, an arrow or the edge of a box."""
 
 

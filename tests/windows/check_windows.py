@@ -92,7 +92,8 @@ def test_a_failure_is_found_shrunk_replayed_and_drawn(lab):
     assert hash_line in windows(lab, "tester", "replay", *run, "-v", code=1)
     assert "shrunk" in windows(lab, "tester", "shrink", *run, "--budget", "5s")
     timeline = windows(lab, "tester", "timeline", f"test_many_elections-seed-{seed}")
-    assert len(re.findall(r"yes, term \d+ -+>", timeline)) == 2, timeline  # an arrow for each of the two votes
+    # The judge stops the run when the second vote is sent, so its arrow has no head.
+    assert re.findall(r"yes, term \d+ (?:\(sent\) )?-+([>o?])", timeline) == [">", "o"], timeline
     assert "voted_for = " in windows(lab, "tester", "timeline", "--watch", "voted_for")
 
 

@@ -15,7 +15,7 @@ from tests.harness.conftest import ROOT
 from tests.harness.solutions import plant_mutant
 
 TEST = str(ROOT / "tests" / "labs" / "test_2a_election.py") + "::test_many_elections"
-SHAPES = "─│┃╏◄►✕╭╮╰╯"
+SHAPES = "─│┃╏◄►✕○╭╮╰╯"
 PYTEST = ("pytest", TEST, "--seed=2", "--solution=double-vote", "--rootdir=.", "-p", "no:cacheprovider", "-n0", "-v")
 
 
@@ -60,7 +60,7 @@ def test_every_line_is_there_and_its_columns_are_where_they_were(folder, encodin
     assert len(drawn) >= 4, "a story has two requests and two votes"
     for line, other in drawn:
         shapes = (after for before, after in zip(line, other, strict=True) if before in SHAPES)
-        assert all(after in "|-+<>#!x" for after in shapes), other
+        assert all(after in "|-+<>#!xo" for after in shapes), other
 
 
 def test_a_verdict_names_its_section(folder):
@@ -74,6 +74,7 @@ def test_a_verdict_names_its_section(folder):
     ("text", "shown"),
     [
         ("F1◄──C1  L1x✕┄F1", b"F1<--C1  L1xx.F1"),
+        ("│── yes (sent) ──○╏", b"|-- yes (sent) --o!"),
         ("┏━┓│┃└┘", b"+-+|#++"),
         ("(§5.2: “one vote”) – 3×, 5 µs …", b'(section 5.2: "one vote") - 3x, 5 us ...'),
         ("3…   leads", b"3... leads"),
