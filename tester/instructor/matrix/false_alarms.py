@@ -128,9 +128,9 @@ solution and on the other correct solutions in `tests/correct`.
 
 {measurement}
 
-Whenever one of these solutions failed a test, we corrected the test. The result above is therefore better than you
-should expect for new code. The manual's page `docs/about/quality.md` gives the results for solutions that we did not
-use to develop the tests.
+Whenever one of these solutions failed a test, we corrected the test, unless the solution had a real bug. The result
+above is therefore better than you should expect for new code. The manual's page `docs/about/quality.md` gives the
+results for solutions that we did not use to develop the tests.
 
 If a solution implements only Raft or only the key/value store, the reference solution supplies the other. In the table,
 a *ticker* is a thread that checks the election timer.
