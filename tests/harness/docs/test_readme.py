@@ -83,7 +83,7 @@ def test_the_readme_gives_the_bugs_that_the_default_number_of_runs_caught():
 
 def test_the_readme_gives_the_figures_about_reports():
     page = section(QUALITY, "Reports")
-    [cited] = re.findall(r"For \d+ of the \d+ bugs", page)
+    [cited] = re.findall(r"For \d+ of the \d+ mistakes", page)
     [false] = re.findall(r"(\d+) of the reports contained a false statement", page)
     assert cited in headline("Reports")
     assert f"However, {false} of these" in headline("Reports")
