@@ -30,5 +30,8 @@ RELEASED_TESTS = frozenset({
     # 0.8.0
     "d05c4f429ecc", "d8ca8378b983", "6829a3f7a99a", "79d12a0f856b", "817cdd53d7c3", "04499cb2398b", "054dee822011",
     "623983e3d9f2", "0ec11fa6bb36", "623bd7e97130", "786048b2c718", "a3c8b9dee94b", "b38a77099d38", "1653013d4583",
+    # 0.9.0
+    "a059db8e721b", "9ab72097a3db", "264d8252e4b8", "6c6376d0f253", "8191e9ba03e9", "42cd7310b586", "0f8b8765202c",
+    "3a0e5dc9d0c4", "ba226a3e3608",
 })  # fmt: skip
 """The `code_hash` of each file in tests/labs, under the release that first had it."""
