@@ -49,7 +49,7 @@ COMMITS = {
     "0.6.0": "3f209f7bfaabfe5690d10fd76130b1a1dda8d76a",
     "0.7.0": "57f65c5f208a6e6fdb813bb769ff10f688d00190",
     "0.8.0": "60d783c1c9c2e0fe73876821fe91276e24506ab5",
-    "0.9.0": "84fa478d8eb3d6a8ff9210048c7bb4d50decb71e",
+    "0.9.0": "6817f8d5146b232cbca6210288388ccf22db964f",
 }
 """The commit of each release, the earliest first. The second release had the version number of the first."""
 
