@@ -1,4 +1,4 @@
-# `make tables` copies the descriptions into docs/service/metrics.md, so they must not contain templates.
+# The descriptions are copied into the service's manual, so they must not contain templates.
 #
 # A cluster is the targets that share the labels `job` and `cluster`, so every aggregation keeps both.
 # A node is a target of the job "kvraft", or any target that has shown raft_role within a day.

@@ -1,4 +1,4 @@
-# Prometheus and Grafana beside `kvraft scenario` or `kvraft cluster` with `--nodes 3 --metrics-port 9100`:
+# Prometheus and Grafana beside `tester scenario`, `kvraft scenario` or `kvraft cluster` with `--metrics-port 9100`:
 #
 #     docker compose -f deploy/monitoring/docker-compose.yml up
 #

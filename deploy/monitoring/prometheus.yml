@@ -1,5 +1,5 @@
 # Prometheus for `kvraft scenario` or `kvraft cluster` with `--nodes 3 --metrics-port 9100`, on the same machine.
-# For more nodes, add more targets.
+# For more nodes, add more targets. `tester scenario --metrics-port 9100` serves all its servers on the first target.
 # For several clusters, give the targets of each, and of its clients, `labels: {cluster: NAME}`.
 global:
   # What a node has counted since the last scrape dies with it, and a scenario kills the leader every few seconds.
@@ -14,7 +14,7 @@ scrape_configs:
   - job_name: kvraft
     static_configs:
       - targets: ["127.0.0.1:9100", "127.0.0.1:9101", "127.0.0.1:9102"]
-  # A program whose clients show their metrics (ClientMetrics), such as a scenario or traffic.py. It may be absent.
+  # A program whose clients show their metrics (ClientMetrics), such as `kvraft scenario`. It may be absent.
   - job_name: kvraft-clients
     static_configs:
       - targets: ["127.0.0.1:9199"]

@@ -20,11 +20,11 @@ from kvraft.service.client import Client
 from kvraft.service.node.settings import parse_peers
 from kvraft.service.process.cluster import START_SECONDS, Cluster, node_ports, node_processes
 from kvraft.service.process.exits import DONE, FAILED, INTERRUPTED, one_line_errors
-from kvraft.service.process.options import NODES_VARIABLE, Access, check_writable, with_access, with_fields
+from kvraft.service.process.options import NODES_VARIABLE, Access, with_access, with_fields
 from kvraft.service.process.signals import stopped_by_signals
 from kvraft.service.process.survey import Survey
 from kvraft.service.process.temporary_folder import data_folder
-from labrpc.base.output_paths import DASH_HELP, STDOUT, output_path, write_output
+from labrpc.base.output_paths import DASH_HELP, STDOUT, check_writable, output_path, write_output
 from labrpc.errors import UsageError
 
 __all__ = ["register"]

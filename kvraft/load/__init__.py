@@ -9,7 +9,6 @@ run ──load, addresses──> worker processes ──operations──> the no
     <──each second───── (counts, times, records)
 
 load.py       Load: which operations are sent, how often and for how long
-histogram.py  Histogram: durations with an error of at most 0.4 %
 result.py     Result: counts and times; Second; Recorded: a single operation
 clients.py    the clients of one process, on one event loop
 worker.py     a worker process, which runs some of the clients
@@ -17,10 +16,10 @@ frames.py     the messages between `run` and the workers
 runner.py     run: starts the workers, and merges their results
 """
 
-from kvraft.load.histogram import RELATIVE_ERROR, Histogram
 from kvraft.load.load import Load
 from kvraft.load.result import ANSWERS, Kind, Recorded, Result, Second
 from kvraft.load.runner import LoadFailed, run
+from labrpc.base.histogram import RELATIVE_ERROR, Histogram
 
 __all__ = [
     "ANSWERS",

@@ -16,11 +16,11 @@ from collections.abc import Iterator, Sequence
 from typing import Any
 
 from kvraft.load.frames import SecondPart
-from kvraft.load.histogram import Histogram, merged
 from kvraft.load.load import Load
 from kvraft.load.result import ANSWERS, Kind
 from kvraft.rpc import Err
 from kvraft.service.client import AsyncClient, Refused, Unavailable
+from labrpc.base.histogram import Histogram, merged
 
 __all__ = ["LoadClients"]
 

@@ -6,8 +6,8 @@ from typing import Any
 
 import msgspec
 
-from kvraft.load.histogram import Histogram
 from kvraft.load.result import Kind
+from labrpc.base.histogram import Histogram
 from labrpc.wire import socket_messages
 
 __all__ = ["Ended", "Failed", "Go", "Order", "Ready", "SecondPart", "Stop", "decode_frame", "encode_frame"]

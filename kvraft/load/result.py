@@ -6,8 +6,8 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field
 from typing import Any, NamedTuple
 
-from kvraft.load.histogram import Histogram, merged, summary
 from kvraft.load.load import Load
+from labrpc.base.histogram import Histogram, merged, summary
 from labrpc.errors import UsageError
 
 __all__ = ["ANSWERS", "Kind", "Recorded", "Result", "Second"]

@@ -14,11 +14,11 @@ from typing import Any
 
 from kvraft.grpc_environment import grpc_environment
 from kvraft.load.frames import Ended, Failed, Go, Order, Ready, SecondPart, Stop, decode_frame, encode_frame
-from kvraft.load.histogram import merged
 from kvraft.load.load import Load
 from kvraft.load.result import Kind, Recorded, Result, Second
 from kvraft.service.process.signals import wait_or_kill
 from labrpc.base.child_processes import start_python
+from labrpc.base.histogram import merged
 from labrpc.errors import HarnessError, UsageError
 from labrpc.wire import socket_messages
 

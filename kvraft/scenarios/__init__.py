@@ -4,7 +4,6 @@
     clients (kvraft.load) ──operations──> nodes
             └──> history.jsonl ──> linearizable?    nothing lost?    answered again in time?
 
-    plans.py                       the scenarios, and their plans, which are drawn from a seed
     faults.py                      the faults, and how each is undone
     member_changes.py              removes and adds nodes, for faults that change the membership
     proxy.py, network.py           faulty links between nodes, and from clients to nodes
@@ -13,11 +12,12 @@
     direct_reads.py                sends gets to every node, even one that does not lead
     measured_clients.py            clients that serve their metrics
     recording.py, verdict.py       what clients saw, and whether it is linearizable
-    backlog.py                     whether the clients kept up with their rate
-    outcome.py                     which properties held
+    recovery_promise.py            whether the cluster answered again in time
     driver.py                      runs a scenario
-    display.py, report.py, page/   the output on the terminal, and as a page
+    display.py                     the plan and the result on the terminal
     commands.py                    the command line
 
-It is a tool for testing, and for operators of the service. Nothing in kvraft.service depends on it.
+The plans, the figures, the live screen and the page are in `tester.scenario`, which `tester scenario` uses too.
+
+This package is a tool for testing, and for operators of the service. Nothing in kvraft.service depends on it.
 """

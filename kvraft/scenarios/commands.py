@@ -11,18 +11,27 @@ from typing import Annotated
 
 import typer
 
-from kvraft.scenarios.display import View, print_outcome, print_plan
+from kvraft.scenarios.display import moment_of, print_outcome, print_plan
 from kvraft.scenarios.driver import Options, Run
-from kvraft.scenarios.outcome import Outcome
-from kvraft.scenarios.plans import SCENARIOS
-from kvraft.scenarios.report import write_report
 from kvraft.service.node.settings import check_reads
 from kvraft.service.process import display
 from kvraft.service.process.cluster import reserved_for_metrics
 from kvraft.service.process.exits import one_line_errors
-from kvraft.service.process.options import check_writable, parse_election, with_fields
-from labrpc.base.output_paths import DASH_HELP, STDOUT, check_one_stdout, name_of, output_path, write_output
+from kvraft.service.process.options import parse_election, with_fields
+from labrpc.base.output_paths import (
+    DASH_HELP,
+    STDOUT,
+    check_one_stdout,
+    check_writable,
+    name_of,
+    output_path,
+    write_output,
+)
 from labrpc.errors import UsageError
+from tester.scenario.outcome import Outcome
+from tester.scenario.plans import SCENARIOS
+from tester.scenario.report import write_report
+from tester.scenario.screen import Screen
 
 __all__ = ["register", "run_scenario"]
 
@@ -152,8 +161,8 @@ def run_scenario(
         # While a node is down, an outgoing connection might otherwise take its port, and it could not restart.
         with reserved_for_metrics(options.metrics_ports):
             print_plan(console, run)
-            with View(console, run) as view:
-                outcome = run.run(view)
+            with Screen(console) as screen:
+                outcome = run.run(lambda: screen.show(moment_of(run)))
         is_kept = is_kept or not outcome.held
         if not is_kept:
             outcome.folder = outcome.history = None

@@ -1,27 +1,23 @@
-"""The display of a run on stderr: a live view on a terminal, plain lines elsewhere, and the result at the end."""
+"""The display of a run on stderr: its plan, its state for the live screen, and the result at the end."""
 
 from __future__ import annotations
 
-import time
-from collections import Counter
 from collections.abc import Sequence
 
-from rich.console import Console, Group
-from rich.live import Live
+from rich.console import Console
 from rich.table import Table
 from rich.text import Text
 
 from kvraft.scenarios.driver import Run
-from kvraft.scenarios.faults import Step, describe
-from kvraft.scenarios.network import CLIENTS
-from kvraft.scenarios.outcome import Happened, Outcome
-from kvraft.scenarios.proxy import Conditions
-from kvraft.service.process.display import ROLE_STYLES, bar_chart, new_table
+from kvraft.scenarios.faults import describe
+from kvraft.service.process.display import new_table
+from tester.scenario.outcome import Outcome
+from tester.scenario.plans import Step
+from tester.scenario.recoveries import Happened
+from tester.scenario.screen import Moment, ServerState
 
-__all__ = ["View", "print_outcome", "print_plan"]
+__all__ = ["moment_of", "print_outcome", "print_plan"]
 
-REFRESH_SECONDS = 0.25
-PLAIN_SECONDS = 2.0
 REPORT_SECONDS = 0.5
 """The clients' results for one second of load may arrive this long after that second has ended."""
 
@@ -54,155 +50,33 @@ def _when(step: Step) -> str:
     return f"{step.at:6.1f} s, for {step.seconds:.1f} s:"
 
 
-class View:
-    """Displays the progress of a run. Use it in a `with` statement, and pass it to `Run.run` as `tick`."""
-
-    def __init__(self, console: Console, run: Run) -> None:
-        self._console, self._run = console, run
-        self._live = Live(console=console, auto_refresh=False, transient=True) if console.is_terminal else None
-        self._due = 0.0
-        self._printed: set[int] = set()
-        self._printed_ends: set[int] = set()
-
-    def __enter__(self) -> View:
-        if self._live is not None:
-            self._live.start()
-        return self
-
-    def __exit__(self, *raised: object) -> None:
-        if self._live is not None:
-            self._live.stop()
-
-    def __call__(self) -> None:
-        now = time.monotonic()
-        if self._live is None:
-            self._print_events()
-        if now < self._due or not hasattr(self._run, "nodes"):
-            return
-        if self._live is not None:
-            self._due = now + REFRESH_SECONDS
-            self._live.update(self._view(), refresh=True)
-        else:
-            self._due = now + PLAIN_SECONDS
-            self._console.print(self._line(), soft_wrap=True)
-
-    # -------------------------------------------------------------- lines
-
-    def _print_events(self) -> None:
-        for fault in tuple(self._run.progress.happened):
-            if id(fault) not in self._printed:
-                self._printed.add(id(fault))
-                self._console.print(f"{fault.began:6.1f} s  begins: {fault.text}", soft_wrap=True)
-            if fault.ended and id(fault) not in self._printed_ends:
-                self._printed_ends.add(id(fault))
-                self._console.print(f"{fault.ended:6.1f} s  is over: {fault.text}", soft_wrap=True)
-
-    def _line(self) -> str:
-        run = self._run
-        parts = []
-        for number, seen in enumerate(run.nodes.seen):
-            state = seen.role if seen.state == "up" else seen.state
-            parts.append(f"{number}: {state} {f'term {seen.term} ' if seen.state == 'up' else ''}".strip())
-        rate, errors = self._numbers()
-        summary = f"{self._phase_text()}; {', '.join(parts)}; {rate:.0f} op/s, {errors} failed{self._backlog_text()}"
-        return f"{run.progress.elapsed:6.1f} s  {summary}"
-
-    # -------------------------------------------------------------- the live view
-
-    def _view(self) -> Group:
-        run = self._run
-        elapsed = run.progress.elapsed
-        head = Text.assemble((run.scenario.name, "bold"), f"  seed {run.options.seed}  ")
-        if run.progress.began_at:
-            left = max(run.options.seconds - elapsed, 0)
-            head.append(f"{min(elapsed, run.options.seconds):.0f} s, {left:.0f} s left  ")
-        head.append(self._phase_text(), style="cyan")
-        rate, errors = self._numbers()
-        reported = self._reported_seconds()
-        bars = bar_chart([run.recording.second(number).done for number in range(max(reported - 60, 0), reported)])
-        return Group(
-            head,
-            self._table(),
-            Text(f"links  {_links(run.network.faults, len(run.nodes))}", overflow="ellipsis", no_wrap=True),
-            Text(f"{rate:6.0f} op/s  {errors} failed{self._backlog_text()}  {bars}", no_wrap=True),
-            *self._faults(elapsed),
-        )
-
-    def _table(self) -> Table:
-        table = new_table("node", "state", "term", "commit", "lag", "log kB", "fault", left=("state", "fault"))
-        seen = self._run.nodes.seen
-        newest = max((node.commit for node in seen), default=0)
-        for number, node in enumerate(seen):
-            if node.state in ("down", "starting"):
-                table.add_row(str(number), node.state, "", "", "", "", ", ".join(node.trouble), style="red")
-                continue
-            table.add_row(
-                str(number),
-                node.role if node.state == "up" else f"{node.role}, {node.state}",
-                str(node.term),
-                str(node.commit),
-                str(newest - node.applied),
-                f"{node.log_bytes / 1e3:.0f}",
-                Text(", ".join(node.trouble), style="red"),
-                style="yellow" if node.state == "paused" else ROLE_STYLES.get(node.role, ""),
-            )
-        return table
-
-    def _faults(self, elapsed: float) -> list[Text]:
-        run = self._run
-        lines = [
-            Text(f"now    {fault.text}, {elapsed - fault.began:.1f} s", style="red")
-            for fault in tuple(run.progress.active)
-        ]
-        future = [step for step in run.plan if step.at > elapsed]
-        if future:
-            lines.append(Text(f"next   in {future[0].at - elapsed:.1f} s: {describe(future[0])}", style="dim"))
-        if not run.progress.began_at:
-            return [Text(f"first  {describe(run.plan[0])}", style="dim")]
-        return lines or [Text("next   no more faults", style="dim")]
-
-    def _phase_text(self) -> str:
-        progress = self._run.progress
-        if progress.phase.startswith("checking") and progress.checked[1] > 1:
-            return f"{progress.phase}: {progress.checked[0]} of {progress.checked[1]} parts"
-        return progress.phase + (", stopping" if self._run.stop.is_set() and progress.phase == "running" else "")
-
-    def _backlog_text(self) -> str:
-        backlog = self._run.progress.backlog
-        return f", backlog {backlog[-1]:,}" if backlog and backlog[-1] else ""
-
-    def _numbers(self) -> tuple[float, int]:
-        """Returns the answers per second over the last two seconds, and the number of failed operations so far."""
-        recording = self._run.recording
-        reported = self._reported_seconds()
-        recent = [recording.second(number).done for number in range(max(reported - 2, 0), reported)]
-        failed = recording.outcomes["UNAVAILABLE"] + recording.outcomes["REFUSED"]
-        return (sum(recent) / len(recent) if recent else 0.0), failed
-
-    def _reported_seconds(self) -> int:
-        """Returns the number of whole seconds of load that the clients have had time to report."""
-        return max(int(min(self._run.progress.elapsed, self._run.options.seconds) - REPORT_SECONDS), 0)
+def moment_of(run: Run) -> Moment:
+    """Returns the state of a run whose nodes have been started."""
+    progress, options = run.progress, run.options
+    now = min(progress.elapsed, options.seconds)
+    return Moment(
+        scenario=run.scenario.name,
+        details=f"{options.clients} clients, seed {options.seed}",
+        phase=_phase_text(run),
+        seconds=options.seconds,
+        now=now,
+        counted_until=max(int(now - REPORT_SECONDS), 0),
+        servers=[
+            ServerState(seen.role if seen.state == "up" else seen.state, seen.term, seen.applied)
+            for seen in run.nodes.seen
+        ],
+        roles=run.roles,
+        faults=tuple(progress.happened),
+        statistics=run.recording,
+        backlog=progress.backlog[-1] if progress.backlog else 0,
+    )
 
 
-def _links(faults: dict[tuple[str, str], Conditions], nodes: int) -> str:
-    if not faults:
-        return "all well"
-    kinds: Counter[str] = Counter()
-    for (source, target), conditions in tuple(faults.items()):
-        for name, label in (
-            ("hold", "held back"),
-            ("refuse", "refused"),
-            ("garbage", "garbled"),
-            ("half_open", "half-open"),
-            ("jitter", "delayed"),
-        ):
-            if getattr(conditions, name):
-                kinds[label + (" (clients)" if CLIENTS in (source, target) else "")] += 1
-    links = nodes * (nodes - 1)
-    return ", ".join(f"{count} {label}" for label, count in sorted(kinds.items())) + f", of {links} links between nodes"
-
-
-# -------------------------------------------------------------- the end
+def _phase_text(run: Run) -> str:
+    progress = run.progress
+    if progress.phase.startswith("checking") and progress.checked[1] > 1:
+        return f"{progress.phase}: {progress.checked[0]} of {progress.checked[1]} parts"
+    return progress.phase + (", stopping" if run.stop.is_set() and progress.phase == "running" else "")
 
 
 def print_outcome(console: Console, outcome: Outcome) -> None:

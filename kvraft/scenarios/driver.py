@@ -21,29 +21,21 @@ from typing import Any, TypeVar
 
 from kvraft.load import Load, Recorded, Second
 from kvraft.load import run as run_load
-from kvraft.load.histogram import merged
-from kvraft.scenarios.backlog import Backlog
 from kvraft.scenarios.direct_reads import Probes
-from kvraft.scenarios.faults import FAULTS, Step, targets_of
+from kvraft.scenarios.faults import FAULTS, describe
 from kvraft.scenarios.network import Counts, Network
 from kvraft.scenarios.nodes import NodeProgram, Nodes
-from kvraft.scenarios.outcome import (
-    CLIENT_SECONDS,
-    NO_LOST_WRITE,
-    Happened,
-    Outcome,
-    Promise,
-    calm_seconds,
-    judge_recoveries,
-    promise_of_recovery,
-)
-from kvraft.scenarios.plans import Scenario, make_plan
-from kvraft.scenarios.recording import Recording, throughput_of
+from kvraft.scenarios.recording import Recording
+from kvraft.scenarios.recovery_promise import CLIENT_SECONDS, promise_of_recovery
 from kvraft.scenarios.verdict import Checked, check
 from kvraft.service.client import Client, Refused, Unavailable
 from kvraft.service.process.cluster import last_words, node_ports
 from kvraft.service.process.signals import stopped_by_signals
 from labrpc.errors import HarnessError, UsageError
+from tester.scenario.backlog import Backlog
+from tester.scenario.outcome import NO_LOST_WRITE, Outcome, Promise
+from tester.scenario.plans import Scenario, Step, make_plan
+from tester.scenario.recoveries import Happened, calm_seconds, judge_recoveries
 
 __all__ = ["Options", "Run"]
 
@@ -140,7 +132,6 @@ class Progress:
     Attributes:
         phase: what the run is doing, in a few words.
         began_at: when the load began, as time.monotonic(); 0.0: it has not begun.
-        active: the faults under way.
         happened: all faults that have begun.
         checked: (slices of the history that have been checked, all slices).
         backlog: for each second of the load so far, the operations that were due at its end and had not begun.
@@ -148,7 +139,6 @@ class Progress:
 
     phase: str = "starting"
     began_at: float = 0.0
-    active: list[Happened] = field(default_factory=list)
     happened: list[Happened] = field(default_factory=list)
     checked: tuple[int, int] = (0, 0)
     backlog: list[int] = field(default_factory=list)
@@ -168,7 +158,7 @@ class Run:
 
     Attributes:
         plan: the faults, in order.
-        progress, nodes, network, recording: for the display. The last three are set by `run`.
+        progress, nodes, network, recording: the state of the run. The last three are set by `run`.
 
     Raises:
         UsageError: the options do not fit together.
@@ -203,6 +193,11 @@ class Run:
         self._notes: list[str] = []
         self._mu = threading.Lock()
         self._has_begun = threading.Event()
+
+    @property
+    def roles(self) -> list[tuple[float, int, str, int]]:
+        """The changes of role so far; see `Outcome.roles`."""
+        return [(round(at - self.progress.began_at, 3), node, role, term) for at, node, role, term in self._roles]
 
     def run(self, tick: Callable[[], Any] = lambda: None) -> Outcome:
         """Runs the scenario and returns its outcome. `tick` is called a few times a second, on this thread.
@@ -351,14 +346,12 @@ class Run:
     def _inject(self, step: Step) -> None:
         choice = random.Random(step.draw)
         fault = FAULTS[step.fault]
-        targets = targets_of(self, step, choice)
-        happened = Happened(step, targets, self.progress.elapsed)
+        running = [number for number in range(len(self.nodes)) if self.nodes.is_running(number)]
+        targets = step.targets(choice, len(self.nodes), running, lambda: self.nodes.wait_for_leader(1.0))
+        happened = Happened(step, targets, self.progress.elapsed, text=describe(step, targets))
         with self._mu:
-            self.progress.active.append(happened)
             self.progress.happened.append(happened)
         harm = fault.run(self, targets, step, choice)
-        for node in targets if fault.mark else ():
-            self.nodes.trouble(node, fault.mark)
         try:
             with contextlib.closing(harm):  # type: ignore[type-var]
                 for seconds in harm:
@@ -368,12 +361,8 @@ class Run:
         except (HarnessError, OSError) as error:
             self._note(f"{step.fault} failed: {error}")
         finally:
-            for node in targets if fault.mark else ():
-                self.nodes.trouble(node, fault.mark, over=True)
             happened.ended = self.progress.elapsed
             happened.harmed = happened.harmed or happened.ended
-            with self._mu:
-                self.progress.active.remove(happened)
 
     def _settle(self, tick: Callable[[], Any]) -> Promise:
         """Ends all faults, and checks that every node then applies all committed entries."""
@@ -446,7 +435,9 @@ class Run:
             backlog = Backlog.of(
                 options.rate, self.progress.backlog, recording.seconds, fault_free, was_stopped=was_stopped
             )
-        return Outcome(
+        return Outcome.of(
+            recording,
+            fault_free,
             settings={
                 "scenario": self.scenario.name,
                 **{name: value for name, value in vars(options).items() if name != "module"},
@@ -456,15 +447,8 @@ class Run:
             happened=happened,
             seconds=until,
             operations=recording.operations,
-            outcomes=dict(recording.outcomes),
-            throughput=(throughput_of(fault_free), throughput_of(recording.between(0, until))),
-            times=merged(second.times for second in fault_free),
-            whole_times=merged(second.times for second in recording.seconds),
-            times_from_call=merged(second.times_from_call for second in fault_free),
-            whole_times_from_call=merged(second.times_from_call for second in recording.seconds),
             backlog=backlog,
-            series=[self._row_of_second(number) for number in range(max(int(until), 1))],
-            roles=[(round(at - self.progress.began_at, 3), node, role, term) for at, node, role, term in self._roles],
+            roles=self.roles,
             notes=self._notes,
             history=recording.path,
             folder=self.folder,
@@ -489,18 +473,6 @@ class Run:
         sent = sum(link["bytes"] for name, link in counts.links.items() if "clients" not in name)
         connections = sum(link["connections"] for link in counts.links.values())
         self._notes.append(f"between nodes {sent / 1e6:.1f} MB, over {connections} connections in all")
-
-    def _row_of_second(self, number: int) -> tuple[int, int, float, float, float, float]:
-        """Returns one item of `Outcome.series`."""
-        second = self.recording.second(number)
-        return (
-            second.done,
-            second.failed,
-            round(second.times.percentile(50), 5),
-            round(second.times.percentile(99), 5),
-            round(second.times.largest, 5),
-            round(self.recording.gap(number, number + 1), 3),
-        )
 
     def _promises(
         self,

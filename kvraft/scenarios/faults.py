@@ -8,41 +8,15 @@ from __future__ import annotations
 
 import random
 from collections.abc import Callable, Iterator
-from dataclasses import asdict, dataclass
+from dataclasses import dataclass
 from typing import Any, Protocol
 
 from kvraft.scenarios import member_changes
 from kvraft.scenarios.network import CLIENTS, Network
 from kvraft.scenarios.nodes import Nodes
+from tester.scenario.plans import Step
 
-__all__ = ["FAULTS", "Fault", "Step", "World", "describe"]
-
-
-@dataclass(frozen=True, kw_only=True)
-class Step:
-    """One fault of a plan.
-
-    Attributes:
-        at: when it begins, in seconds after the load has begun.
-        seconds: how long it lasts.
-        fault: its name in `FAULTS`.
-        target: a node's number, or "leader", "follower", "node" (any), "minority" (as many nodes as may fail, including
-            the leader) or "all". Which nodes these are is decided when the fault begins.
-        strength: how bad the fault is; the unit depends on the fault.
-        draw: the seed of the fault's random choices.
-        survivable: whether the cluster must go on answering during the fault, and not only after it.
-    """
-
-    at: float
-    seconds: float
-    fault: str
-    target: str
-    strength: float = 0.0
-    draw: int = 0
-    survivable: bool = True
-
-    def as_json(self) -> dict[str, Any]:
-        return asdict(self)
+__all__ = ["FAULTS", "Fault", "World", "describe"]
 
 
 class World(Protocol):
@@ -65,12 +39,10 @@ class Fault:
     Attributes:
         text: its description, with {target}, {strength} and {percent} to fill in.
         run: the generator function that injects the fault into the target nodes.
-        mark: the word that the display shows beside the target nodes during the fault.
     """
 
     text: str
     run: Harm
-    mark: str
 
 
 def describe(step: Step, targets: list[int] | None = None) -> str:
@@ -81,28 +53,6 @@ def describe(step: Step, targets: list[int] | None = None) -> str:
     if targets is not None and step.target not in ("all", *map(str, targets)):
         target += f" ({', '.join(map(str, targets))})"
     return FAULTS[step.fault].text.format(target=target, strength=step.strength, percent=100 * step.strength)
-
-
-def targets_of(world: World, step: Step, choice: random.Random) -> list[int]:
-    """Resolves `step.target`, such as "leader", to node numbers for the cluster's current state."""
-    every = list(range(len(world.nodes)))
-    if step.target == "all":
-        return every
-    if step.target.isdigit():
-        return [int(step.target)]
-    running = [number for number in every if world.nodes.is_running(number)] or every
-    if step.target == "node":
-        return [choice.choice(running)]
-    leader = world.nodes.wait_for_leader(1.0)
-    if leader is None:
-        leader = choice.choice(running)
-    others = [number for number in running if number != leader] or running
-    if step.target == "leader":
-        return [leader]
-    if step.target == "follower":
-        return [choice.choice(others)]
-    count = (len(every) - 1) // 2
-    return sorted([leader, *choice.sample(others, max(min(count - 1, len(others)), 0))])[: max(count, 1)]
 
 
 def _of_nodes(do: Callable[[Nodes, int], object], undo: Callable[[Nodes, int], object]) -> Harm:
@@ -260,38 +210,28 @@ def _jump(world: World, targets: list[int], step: Step, choice: random.Random) -
 
 
 FAULTS = {
-    "kill": Fault("SIGKILL to {target}", _of_nodes(Nodes.kill, Nodes.start), "killed"),
-    "restart": Fault("SIGTERM to {target}, then started again", _restart, "restarting"),
-    "upgrade": Fault("SIGTERM to {target}, then started with this release", _upgrade, "upgrading"),
-    "replace": Fault("{target} is lost with its disk, and replaced by a new member", _replace, "replaced"),
-    "leave": Fault("{target} is removed while it runs; then as many new members are added", _leave, "removed"),
-    "pause": Fault("SIGSTOP to {target}", _of_nodes(Nodes.pause, Nodes.resume), "paused"),
-    "isolate": Fault("black holes between {target} and the others", _of_links("hold", True), "isolated"),
-    "mute": Fault("what {target} sends to the others is held back", _of_links("hold", True, incoming=False), "mute"),
-    "deaf": Fault("what the others send to {target} is held back", _of_links("hold", True, outgoing=False), "deaf"),
-    "refuse": Fault("links of {target} are reset, and refuse new ones", _of_links("refuse", True, cut=True), "refused"),
+    "kill": Fault("SIGKILL to {target}", _of_nodes(Nodes.kill, Nodes.start)),
+    "restart": Fault("SIGTERM to {target}, then started again", _restart),
+    "upgrade": Fault("SIGTERM to {target}, then started with this release", _upgrade),
+    "replace": Fault("{target} is lost with its disk, and replaced by a new member", _replace),
+    "leave": Fault("{target} is removed while it runs; then as many new members are added", _leave),
+    "pause": Fault("SIGSTOP to {target}", _of_nodes(Nodes.pause, Nodes.resume)),
+    "isolate": Fault("black holes between {target} and the others", _of_links("hold", True)),
+    "mute": Fault("what {target} sends to the others is held back", _of_links("hold", True, incoming=False)),
+    "deaf": Fault("what the others send to {target} is held back", _of_links("hold", True, outgoing=False)),
+    "refuse": Fault("links of {target} are reset, and refuse new ones", _of_links("refuse", True, cut=True)),
     "garbage": Fault(
-        "links of {target} are reset, and new ones begin with garbage", _of_links("garbage", True, cut=True), "garbled"
+        "links of {target} are reset, and new ones begin with garbage", _of_links("garbage", True, cut=True)
     ),
-    "half-open": Fault(
-        "the far ends of links of {target} are gone, and nobody is told", _of_links("half_open", True), "half-open"
-    ),
-    "flap": Fault("{percent:.0f} % of all links are black holes, now these, now others", _flap, "flapping"),
-    "weather": Fault(
-        "all links, clients' too, delay by up to {strength:.3f} s, and are reset now and then", _weather, ""
-    ),
-    "slow-link": Fault("links of {target}: {strength:.3f} s and more each way, 200 kB/s", _slow_link, "slow links"),
-    "slow-disk": Fault(
-        "each fsync of {target} takes {strength:.3f} s more", _surroundings("disk_delay", 0.0), "slow disk"
-    ),
-    "slow-cpu": Fault(
-        "{target} gets no processor time for {percent:.0f} % of the time", _surroundings("busy", 0.0), "slow CPU"
-    ),
+    "half-open": Fault("the far ends of links of {target} are gone, and nobody is told", _of_links("half_open", True)),
+    "flap": Fault("{percent:.0f} % of all links are black holes, now these, now others", _flap),
+    "weather": Fault("all links, clients' too, delay by up to {strength:.3f} s, and are reset now and then", _weather),
+    "slow-link": Fault("links of {target}: {strength:.3f} s and more each way, 200 kB/s", _slow_link),
+    "slow-disk": Fault("each fsync of {target} takes {strength:.3f} s more", _surroundings("disk_delay", 0.0)),
+    "slow-cpu": Fault("{target} gets no processor time for {percent:.0f} % of the time", _surroundings("busy", 0.0)),
     "full-disk": Fault(
-        "the disk of {target} is full; it is emptied and the node started again",
-        _of_nodes(_fill_disk, _empty_disk),
-        "full disk",
+        "the disk of {target} is full; it is emptied and the node started again", _of_nodes(_fill_disk, _empty_disk)
     ),
-    "skew": Fault("clocks of {target} run up to {percent:.1f} % fast or slow", _skew, "clock"),
-    "jump": Fault("the clock of {target} jumps by {strength:+.1f} s", _jump, "clock"),
+    "skew": Fault("clocks of {target} run up to {percent:.1f} % fast or slow", _skew),
+    "jump": Fault("the clock of {target} jumps by {strength:+.1f} s", _jump),
 }

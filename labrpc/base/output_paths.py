@@ -19,6 +19,7 @@ __all__ = [
     "as_file",
     "check_no_terminal",
     "check_one_stdout",
+    "check_writable",
     "name_of",
     "output_path",
     "write_output",
@@ -59,6 +60,17 @@ def check_no_terminal(path: Path | None, what: str) -> None:
     """Raises `UsageError` if `what`, such as "a zip", would be written to a terminal."""
     if path == STDOUT and sys.stdout is not None and sys.stdout.isatty():
         raise UsageError(f"{what} is not written to a terminal; redirect standard output, or name a file in place of -")
+
+
+def check_writable(file: Path) -> None:
+    """Raises UsageError if `file` cannot be written. Call it before a long run whose result goes there."""
+    folder = file.absolute().parent
+    if not folder.is_dir():
+        raise UsageError(f"{folder} is not a directory, so {file.name} cannot be written there")
+    if file.is_dir():
+        raise UsageError(f"cannot write {file}: it is a directory; name a file in it")
+    if not os.access(file if file.exists() else folder, os.W_OK):
+        raise UsageError(f"cannot write {file}: permission denied; name another file")
 
 
 def name_of(path: Path) -> str:

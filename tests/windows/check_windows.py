@@ -2,6 +2,7 @@
 
 import re
 import shutil
+import socket
 import subprocess
 import sys
 from pathlib import Path
@@ -101,6 +102,17 @@ def test_check_grades_without_the_sandbox_and_says_so(lab):
     said = windows(lab, "tester", "check", "right", "--parts", "1A", "--runs", "1")
     assert "50 of 50 points" in said
     assert "WSL" in said
+
+
+def test_a_scenario_runs_and_serves_its_metrics(lab):
+    with socket.create_server(("127.0.0.1", 0)) as probe:
+        port = probe.getsockname()[1]
+    said = windows(
+        lab, "tester", "scenario", "leader-churn", "--solution", "right", "--seconds", "8", f"--metrics-port={port}"
+    )
+    assert "operations are linearizable" in said
+    assert "?" not in said, "a character of the charts has no replacement"
+    assert (lab / ".raftlab" / "leader-churn.html").is_file()
 
 
 def test_the_demo_runs(tmp_path):

@@ -2,7 +2,6 @@
 
 metrics.py       NodeMetrics: a listener that counts events
 node_gauges.py   the state of the node, read at each scrape
-tallies.py       fast counters and histograms, for the metrics of both nodes and clients
 """
 
 from kvraft.service.metrics.metrics import BATCHES, METHODS, OUTCOMES, REFUSALS, SNAPSHOTS, NodeMetrics

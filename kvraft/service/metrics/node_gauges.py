@@ -9,11 +9,11 @@ from collections.abc import Iterable
 from prometheus_client.core import CounterMetricFamily, Metric
 from prometheus_client.registry import Collector
 
-from kvraft.service.metrics.tallies import gauge
 from kvraft.service.net.server import Server
 from kvraft.service.node.budget import Budget
 from kvraft.service.node.health import REASONS
 from kvraft.service.node.node import Node
+from labrpc.base.tallies import gauge
 from raft.raft import Role
 
 __all__ = ["NodeGauges", "NotReadable"]

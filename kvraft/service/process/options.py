@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import functools
 import inspect
-import os
 from collections.abc import Callable
 from dataclasses import dataclass
 from pathlib import Path
@@ -23,7 +22,6 @@ __all__ = [
     "AsJson",
     "Nodes",
     "Timeout",
-    "check_writable",
     "parse_election",
     "with_access",
     "with_fields",
@@ -138,14 +136,3 @@ def parse_election(text: str) -> tuple[float, float]:
         return float(low), float(high)
     except ValueError:
         raise UsageError(f"--election {text!r}: write SHORTEST-LONGEST, in seconds") from None
-
-
-def check_writable(file: Path) -> None:
-    """Raises UsageError if `file` cannot be written. Call it before a long run whose result goes there."""
-    folder = file.absolute().parent
-    if not folder.is_dir():
-        raise UsageError(f"{folder} is not a directory, so {file.name} cannot be written there")
-    if file.is_dir():
-        raise UsageError(f"cannot write {file}: it is a directory; name a file in it")
-    if not os.access(file if file.exists() else folder, os.W_OK):
-        raise UsageError(f"cannot write {file}: permission denied; name another file")

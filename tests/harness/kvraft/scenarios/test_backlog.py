@@ -11,15 +11,16 @@ import pytest
 from rich.console import Console
 
 from kvraft.load import Recorded, Second
-from kvraft.scenarios.display import View, print_outcome
+from kvraft.scenarios.display import moment_of, print_outcome
 from kvraft.scenarios.driver import Options, Run
-from kvraft.scenarios.faults import Step
 from kvraft.scenarios.network import Counts
-from kvraft.scenarios.outcome import Happened, Outcome, Promise
-from kvraft.scenarios.plans import SCENARIOS
 from kvraft.scenarios.recording import Recording
-from kvraft.scenarios.report import report_html
 from kvraft.scenarios.verdict import Checked
+from tester.scenario.outcome import Outcome, Promise
+from tester.scenario.plans import SCENARIOS, Step
+from tester.scenario.recoveries import Happened
+from tester.scenario.report import report_html
+from tester.scenario.screen import Screen
 
 RATE, SECONDS, BEGAN = 10, 20, 100.0
 ANSWER_SECONDS = 0.005
@@ -102,7 +103,7 @@ def test_the_wait_for_a_free_client_is_not_shown_as_the_latency_of_the_store(tmp
 def test_a_run_that_is_stopped_during_a_fault_shows_its_backlog_but_has_not_missed_its_rate(tmp_path):
     run, console = played(tmp_path, after_the_fault, end=7), Console(file=io.StringIO())
 
-    View(console, run)()
+    Screen(console).show(moment_of(run))
     backlog = judged(run, until=7).backlog
 
     assert "backlog 20" in console.file.getvalue()

@@ -25,27 +25,22 @@ from kvraft.load import Histogram, Recorded, Second
 from kvraft.rpc import Err
 from kvraft.scenarios import driver
 from kvraft.scenarios.commands import run_scenario
-from kvraft.scenarios.display import View
+from kvraft.scenarios.display import moment_of
 from kvraft.scenarios.driver import Options, Run
-from kvraft.scenarios.faults import FAULTS, Fault, Step, describe
+from kvraft.scenarios.faults import FAULTS, Fault, describe
 from kvraft.scenarios.network import Counts
 from kvraft.scenarios.nodes import NodeProgram, Nodes, Seen
-from kvraft.scenarios.outcome import (
-    Happened,
-    Outcome,
-    Promise,
-    calm_seconds,
-    held_up_for,
-    judge_recoveries,
-    promise_of_recovery,
-)
-from kvraft.scenarios.plans import SCENARIOS, make_plan
 from kvraft.scenarios.recording import Recording
-from kvraft.scenarios.report import report_html
+from kvraft.scenarios.recovery_promise import held_up_for, promise_of_recovery
 from kvraft.scenarios.verdict import Checked, check
 from kvraft.service.client import Unavailable
 from labrpc.errors import HarnessError
 from tester.cli import app
+from tester.scenario.outcome import Outcome, Promise
+from tester.scenario.plans import SCENARIOS, Step, make_plan
+from tester.scenario.recoveries import Happened, calm_seconds, judge_recoveries
+from tester.scenario.report import report_html
+from tester.scenario.screen import Screen
 from tests.harness.kvraft.conftest import ROOT, environment, kvraft, processes_of
 from tests.harness.pages import HOSTILE, IN_LIGHT_AND_DARK, Page, assert_loads_nothing
 from tests.harness.waiting import eventually
@@ -60,7 +55,6 @@ def test_a_plan_is_a_function_of_its_seed_and_fits_into_the_time(name, reads):
     assert plans[0] == plans[1] != plans[2]
     for step in plans[0]:
         assert 2 <= step.at < step.at + step.seconds <= 57
-        assert FAULTS[step.fault].mark or step.target == "all"
         assert describe(step).count("{") == 0
         assert step.target in ("leader", "follower", "node", "minority", "all", "0", "1", "2", "3", "4")
     assert [step.at for step in plans[0]] == sorted(step.at for step in plans[0])
@@ -221,7 +215,7 @@ def test_what_is_shown_of_a_silent_cluster_is_silence(tmp_path, monkeypatch):
         run.progress.began_at = time.monotonic() - elapsed
         monkeypatch.setattr(driver.Progress, "elapsed", elapsed)
         console = Console(file=io.StringIO(), width=140)
-        View(console, run)()
+        Screen(console).show(moment_of(run))
         assert f" {rate} op/s" in console.file.getvalue()
 
 
@@ -342,6 +336,7 @@ def outcome(**changes: Any) -> Outcome:
     times.add(0.01, 500)
     recording_of = [(100, 0, 0.001, 0.01, 0.02, 0.1)] * 5 + [(0, 3, 0.0, 0.0, 0.0, 1.0)] * 2
     kill = Happened(Step(at=5, seconds=2, fault="kill", target="leader"), [1], 5.0, 5.0, 7.0, 2.0, None, False, True)
+    kill.text = describe(kill.step, kill.targets)
     values: dict[str, Any] = {
         "settings": {**vars(Options()), "scenario": "leader-churn"},
         "shows": "What it shows.",
@@ -594,7 +589,7 @@ def drive(tmp_path: Path, monkeypatch: pytest.MonkeyPatch, load: Any, undoing: f
 
     monkeypatch.setattr(driver, "run_load", load)
     monkeypatch.setattr(driver, "Probes", mock.Mock())
-    monkeypatch.setitem(FAULTS, "kill", Fault("a kill", kill, ""))
+    monkeypatch.setitem(FAULTS, "kill", Fault("a kill", kill))
     run = Run(SCENARIOS["leader-churn"], Options(seconds=60), tmp_path)
     run.plan = [Step(at=0.0, seconds=60, fault="kill", target="0")]
     run.recording, run.nodes = mock.Mock(), mock.MagicMock(**{"are_starting.return_value": False})

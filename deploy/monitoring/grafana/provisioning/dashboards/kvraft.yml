@@ -3,6 +3,6 @@ providers:
   - name: kvraft
     folder: kvraft
     type: file
-    allowUiUpdates: false   # change deploy/monitoring/dashboards.toml, then: make dashboards
+    allowUiUpdates: false   # the dashboards are generated files
     options:
       path: /var/lib/grafana/dashboards

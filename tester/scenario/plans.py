@@ -7,13 +7,13 @@ timeout. Which node will lead when a fault begins is not known beforehand, so a 
 from __future__ import annotations
 
 import random
-from collections.abc import Callable, Iterator
-from dataclasses import dataclass, replace
+from collections.abc import Callable, Iterator, Sequence
+from dataclasses import asdict, dataclass, replace
+from typing import Any
 
-from kvraft.scenarios.faults import Step
 from labrpc.errors import UsageError
 
-__all__ = ["SCENARIOS", "Scenario", "make_plan"]
+__all__ = ["SCENARIOS", "Scenario", "Step", "make_plan"]
 
 WARM_SECONDS = 2.0
 """Time before the first fault."""
@@ -29,6 +29,56 @@ Two clocks then differ by up to 4 %, and leases allow 5 %.
 
 SKEW = 0.2
 """How far a clock's rate may differ from real time, as a fraction, when reads do not use the lease."""
+
+
+@dataclass(frozen=True, kw_only=True)
+class Step:
+    """One fault of a plan.
+
+    Attributes:
+        at: when it begins, in seconds after the load has begun.
+        seconds: how long it lasts.
+        fault: the name of its kind, such as "kill". Each command has its own table of faults by these names.
+        target: a node's number, or "leader", "follower", "node" (any), "minority" (as many nodes as may fail, including
+            the leader) or "all". Which nodes these are is decided when the fault begins.
+        strength: how bad the fault is; the unit depends on the fault.
+        draw: the seed of the fault's random choices.
+        survivable: whether the cluster must go on answering during the fault, and not only after it.
+    """
+
+    at: float
+    seconds: float
+    fault: str
+    target: str
+    strength: float = 0.0
+    draw: int = 0
+    survivable: bool = True
+
+    def as_json(self) -> dict[str, Any]:
+        return asdict(self)
+
+    def targets(
+        self, choice: random.Random, nodes: int, running: Sequence[int], find_leader: Callable[[], int | None]
+    ) -> list[int]:
+        """Resolves `target`, such as "leader", to node numbers. `running` are the nodes that are up now."""
+        every = list(range(nodes))
+        if self.target == "all":
+            return every
+        if self.target.isdigit():
+            return [int(self.target)]
+        running = running or every
+        if self.target == "node":
+            return [choice.choice(running)]
+        leader = find_leader()
+        if leader is None:
+            leader = choice.choice(running)
+        others = [number for number in running if number != leader] or running
+        if self.target == "leader":
+            return [leader]
+        if self.target == "follower":
+            return [choice.choice(others)]
+        count = (nodes - 1) // 2
+        return sorted([leader, *choice.sample(others, max(min(count - 1, len(others)), 0))])[: max(count, 1)]
 
 
 @dataclass(frozen=True, kw_only=True)

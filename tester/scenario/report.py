@@ -9,10 +9,11 @@ import math
 from collections.abc import Sequence
 from pathlib import Path
 
-from kvraft.scenarios.outcome import Happened, Outcome
 from labrpc.base.output_paths import write_output
 from tester.base.pages.document import source, static_page
 from tester.base.pages.markup import Markup, filled, join, tag
+from tester.scenario.outcome import Outcome
+from tester.scenario.recoveries import Happened
 
 __all__ = ["report_html", "write_report"]
 
@@ -30,14 +31,15 @@ def write_report(outcome: Outcome, path: Path) -> None:
 def report_html(outcome: Outcome) -> str:
     footnote = tag("p", "* measured from the end of the fault, and of those that overlapped it", class_="soft")
     body = filled(
-        source("kvraft.scenarios", "report.html"),
+        source("tester.scenario", "report.html"),
         verdict=_verdict(outcome),
         charts=_charts(outcome),
+        timeouts=tag("th", "election timeouts") if "election" in outcome.settings else "",
         faults=_faults(outcome),
         footnote=footnote if any(fault.from_end for fault in outcome.happened) else "",
         details=_details(outcome),
     )
-    return static_page(str(outcome.settings["scenario"]), body, css=source("kvraft.scenarios", "report.css"))
+    return static_page(str(outcome.settings["scenario"]), body, css=source("tester.scenario", "report.css"))
 
 
 # -------------------------------------------------------------- words
@@ -58,8 +60,9 @@ def _verdict(outcome: Outcome) -> Markup:
         link = tag("p", "Where the history is wrong: ", tag("a", "culprit.html", href=outcome.page.absolute().as_uri()))
     settings = outcome.settings
     rate = f"{settings['rate']:g} op/s" if settings.get("rate") else "closed loop"
+    reads = f"reads {settings['reads']}, " if "reads" in settings else ""
     facts = (
-        f"{settings['nodes']} nodes, {settings['clients']} clients ({rate}), reads {settings['reads']}, "
+        f"{settings['nodes']} nodes, {settings['clients']} clients ({rate}), {reads}"
         f"seed {settings['seed']}, {outcome.seconds:.0f} s of load" + (", ended early" if outcome.was_stopped else "")
     )
     promises = tag("ul", *rows, class_="promises")
@@ -73,19 +76,20 @@ def _marked(mark: str, kind: str, name: str, detail: str) -> Markup:
 def _faults(outcome: Outcome) -> Markup:
     rows = []
     for number, fault in enumerate(outcome.happened, 1):
-        multiple = "" if fault.recovery is None else f"{fault.recovery / outcome.election:.1f}"
         when = [tag("td", text) for text in (str(number), f"{fault.began:.1f} s", f"{fault.ended - fault.began:.1f} s")]
-        effect = [tag("td", text) for text in (f"{fault.gap:.2f} s", fault.recovery_text, multiple)]
+        effect = [tag("td", text) for text in (f"{fault.gap:.2f} s", fault.recovery_text)]
+        if "election" in outcome.settings:
+            effect.append(tag("td", "" if fault.recovery is None else f"{fault.recovery / outcome.election:.1f}"))
         rows.append(tag("tr", *when, tag("td", fault.text, class_="text"), *effect, class_=fault.is_late and "late"))
     return join(rows)
 
 
 def _details(outcome: Outcome) -> Markup:
-    facts = [
-        *((label.replace("  ", "\N{EM SPACE}"), figure) for label, figure in outcome.figures()),
-        ("election timeout", "{:g} to {:g} s".format(*outcome.settings["election"])),
-        *((("history", str(outcome.history)),) if outcome.history else ()),
-    ]
+    facts = [(label.replace("  ", "\N{EM SPACE}"), figure) for label, figure in outcome.figures()]
+    if "election" in outcome.settings:
+        facts.append(("election timeout", "{:g} to {:g} s".format(*outcome.settings["election"])))
+    if outcome.history:
+        facts.append(("history", str(outcome.history)))
     rows = [tag("tr", tag("td", name, class_="text"), tag("td", value)) for name, value in facts]
     notes = [tag("li", note) for note in outcome.notes]
     return join([tag("table", *rows, class_="numbers"), tag("ul", *notes) if notes else ""])
@@ -240,7 +244,7 @@ def _roles(outcome: Outcome, seconds: float) -> Markup:
             left, right = _x(at, seconds), _x(until, seconds)
             if at > seconds or until <= 0:
                 continue
-            state = "down" if role == "down" else f"{role}, term {term}"
+            state = role if role == "down" or not term else f"{role}, term {term}"
             title = f"node {node}: {state}, from {max(at, 0):.2f} s"
             drawn.append(_bar(f"role {role}", left, right, y + 1, LANE - 3, title))
             if role == "leader" and right - left > 26:

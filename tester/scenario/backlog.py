@@ -6,7 +6,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import Any
 
-from kvraft.scenarios.recording import Second
+from tester.scenario.load_statistics import Second
 
 __all__ = ["Backlog"]
 
@@ -25,7 +25,7 @@ class Backlog:
         series: the number of waiting operations at the end of each second.
         longest_wait: the most seconds by which an operation began late.
         is_missed: whether the clients failed to keep up. A backlog that a fault causes, and that clears, is expected.
-            The rate is missed if some operations had not begun 10 s after the end of the load, or if more than a tenth
+            The rate is missed if some operations had not begun when the clients stopped, or if more than a tenth
             of those that began outside of faults were over 0.1 s late.
     """
 

@@ -7,28 +7,16 @@ from dataclasses import asdict, dataclass, field
 from pathlib import Path
 from typing import Any
 
-from kvraft.load import Histogram
-from kvraft.scenarios.backlog import Backlog
-from kvraft.scenarios.faults import Step, describe
-from kvraft.scenarios.recording import Recording
+from labrpc.base.histogram import Histogram, merged
+from tester.scenario.backlog import Backlog
+from tester.scenario.load_statistics import LoadStatistics, Second, throughput_of
+from tester.scenario.recoveries import Happened
 
-__all__ = [
-    "NO_LOST_WRITE",
-    "Happened",
-    "Outcome",
-    "Promise",
-    "calm_seconds",
-    "held_up_for",
-    "judge_recoveries",
-    "promise_of_recovery",
-]
+__all__ = ["NO_LOST_WRITE", "Outcome", "Promise"]
 
 NO_LOST_WRITE = "no acknowledged write lost"
 
 FORMAT, VERSION = "kvraft scenario", 1
-
-CLIENT_SECONDS = 0.5
-"""A client waits this long before it tries another node, so it cannot observe a faster recovery."""
 
 _MEANINGS = {
     "OK": "done",
@@ -38,43 +26,6 @@ _MEANINGS = {
     "UNAVAILABLE": "no answer in time: done or not",
     "REFUSED": "not done: the cluster refused it",
 }
-
-
-@dataclass
-class Happened:
-    """A fault as it happened. Times are in seconds after the beginning of the load.
-
-    Attributes:
-        targets: the nodes that it hit.
-        began, harmed, ended: when it began, when it took full effect, and when it ended. A kill, for instance, takes
-            full effect when the process has ended.
-        gap: the length of the longest period without an answer that overlaps the fault.
-        recovery: how long the cluster took to answer a newly called operation; `judge_recoveries` defines the starting
-            point. Unless `from_end`, it is at least `gap`. None if no answer came before the run ended.
-        from_end: whether `recovery` is measured from the end of this fault and of all faults that overlap it.
-        is_late: whether the recovery took longer than allowed.
-    """
-
-    step: Step
-    targets: list[int]
-    began: float
-    harmed: float = 0.0
-    ended: float = 0.0
-    gap: float = 0.0
-    recovery: float | None = None
-    from_end: bool = False
-    is_late: bool = False
-
-    @property
-    def text(self) -> str:
-        return describe(self.step, self.targets)
-
-    @property
-    def recovery_text(self) -> str:
-        """The recovery time as text, with an asterisk if it is measured from the end of the fault."""
-        if self.recovery is None:
-            return "never" if self.is_late else "not seen"  # the run ended before
-        return f"{self.recovery:.2f} s{' *' if self.from_end else ''}"
 
 
 @dataclass(frozen=True)
@@ -99,7 +50,7 @@ class Outcome:
     """The outcome of a run.
 
     Attributes:
-        settings: the scenario's name and the settings of the run, by name.
+        settings: the scenario's name and the settings of the run, by name. Only the service has `election` and `reads`.
         shows: what the scenario shows, in a sentence.
         promises: all properties, whether they held or not.
         happened: the faults.
@@ -142,6 +93,21 @@ class Outcome:
     whole_times_from_call: Histogram = field(default_factory=Histogram)
     backlog: Backlog | None = None
 
+    @classmethod
+    def of(cls, statistics: LoadStatistics, fault_free: Sequence[Second], *, seconds: float, **facts: Any) -> Outcome:
+        """Derives the figures of an outcome from `statistics`. `facts` are the remaining attributes."""
+        return cls(
+            seconds=seconds,
+            outcomes=dict(statistics.outcomes),
+            throughput=(throughput_of(fault_free), throughput_of(statistics.between(0, seconds))),
+            times=merged(second.times for second in fault_free),
+            whole_times=merged(second.times for second in statistics.seconds),
+            times_from_call=merged(second.times_from_call for second in fault_free),
+            whole_times_from_call=merged(second.times_from_call for second in statistics.seconds),
+            series=[_row_of_second(statistics, number) for number in range(max(int(seconds), 1))],
+            **facts,
+        )
+
     @property
     def held(self) -> bool:
         return all(promise.kept for promise in self.promises)
@@ -173,7 +139,7 @@ class Outcome:
             ),
             ("operations in the history", f"{self.operations:,}"),
             ("  of the load, without the refused ones", f"{recorded:,}"),
-            ("  making the keys, gets asked of each node, last reads", f"{self.operations - recorded:,}"),
+            ("  others, such as the last reads", f"{self.operations - recorded:,}"),
         ]
 
     def _speed(self, label: str, rate: float, from_due: Histogram, from_call: Histogram) -> list[tuple[str, str]]:
@@ -231,6 +197,19 @@ class Outcome:
         }
 
 
+def _row_of_second(statistics: LoadStatistics, number: int) -> tuple[int, int, float, float, float, float]:
+    """Returns one item of `Outcome.series`."""
+    second = statistics.second(number)
+    return (
+        second.done,
+        second.failed,
+        round(second.times.percentile(50), 5),
+        round(second.times.percentile(99), 5),
+        round(second.times.largest, 5),
+        round(statistics.gap(number, number + 1), 3),
+    )
+
+
 def _percentiles(times: Histogram) -> str:
     p50, p99, largest = (1e3 * value for value in (times.percentile(50), times.percentile(99), times.largest))
     return f"p50 {p50:,.1f} ms, p99 {p99:,.0f} ms, longest {largest:,.0f} ms"
@@ -238,94 +217,3 @@ def _percentiles(times: Histogram) -> str:
 
 def _times_as_json(times: Histogram) -> dict[str, float]:
     return {"count": times.count, "p50": times.percentile(50), "p99": times.percentile(99), "largest": times.largest}
-
-
-def judge_recoveries(happened: Sequence[Happened], recording: Recording, until: float, limit: float) -> None:
-    """Fills in the gap and the recovery of each fault.
-
-    For a survivable fault that overlaps no other, the recovery is measured from when the fault took full effect.
-    Otherwise it is measured from when the fault and all those that overlap it have ended.
-
-    Args:
-        until: when the load ended.
-        limit: seconds that a recovery may take.
-    """
-    for fault in happened:
-        others = [other for other in happened if other is not fault]
-        overlaps = any(other.began < fault.ended and fault.began < other.ended for other in others)
-        fault.from_end = not fault.step.survivable or overlaps
-        ready = fault.harmed
-        if fault.from_end:
-            ready = fault.ended
-            while later := [other.ended for other in others if other.began <= ready < other.ended]:
-                ready = max(later)
-        fault.gap = recording.gap(fault.began, min(max(fault.ended, ready), until))
-        answered = recording.next_answer(ready)
-        took = until - ready if answered is None else answered
-        if not fault.from_end:
-            # A leader that was cut off still answers gets while it holds its lease. The gap begins only after that.
-            took = max(took, fault.gap)
-        fault.recovery = None if answered is None else took
-        fault.is_late = took > limit
-
-
-def promise_of_recovery(
-    happened: Sequence[Happened],
-    held_up: Sequence[tuple[float, float]],
-    *,
-    limit: float,
-    timeouts: float,
-    answered: int,
-    was_stopped: bool,
-) -> Promise:
-    """Judges whether the cluster answered again in time after each fault. Call `judge_recoveries` first.
-
-    Args:
-        held_up: the proxy's stalls, as (start, duration). If every late recovery coincides with a long stall, the
-            machine may be to blame, and the property is undecided.
-        limit: seconds that a recovery may take; `timeouts` is the same in election timeouts.
-        answered: how many operations were answered in the whole run.
-        was_stopped: whether the run was ended early, so that recoveries from the last faults may be missing.
-    """
-    name = "recovered in time"
-    if late := [fault for fault in happened if fault.is_late]:
-        first = late[0]
-        took = "never" if first.recovery is None else f"after {first.recovery:.2f} s"
-        detail = f"{first.text}, at {first.began:.1f} s: answered {took}, {limit:.1f} s are allowed"
-        # If the proxy was held up as well, the delay may be the machine's fault.
-        if all(held_up_for(fault, held_up, limit) > limit / 4 for fault in late):
-            detail += "; but the machine held the proxy up meanwhile, so that this may be its fault: run it again"
-            return Promise(name, None, detail)
-        return Promise(name, False, detail)
-    if not answered:
-        return Promise(name, False, "no operation was answered at all")
-    if not happened:
-        return Promise(name, None, "the run ended before the first fault")
-    seen = [fault.recovery for fault in happened if fault.recovery is not None]
-    unseen = len(happened) - len(seen)
-    if not seen or (unseen and not was_stopped):
-        return Promise(
-            name, None, f"after {unseen} of {len(happened)} faults nothing was answered until the load ended"
-        )
-    detail = f"answers again within {limit:.1f} s ({timeouts:g} election timeouts) of each fault"
-    detail += f"; the slowest took {max(seen):.2f} s"
-    return Promise(name, True, detail + (f"; the run ended before {unseen} could be judged" if unseen else ""))
-
-
-def held_up_for(happened: Happened, held_up: Sequence[tuple[float, float]], limit: float) -> float:
-    """Returns how many seconds the proxy was stalled between the beginning of a fault and the deadline for recovery.
-
-    If the cluster recovered late, stalls up to the actual recovery count too.
-    """
-    end = happened.ended + max(limit, happened.recovery or 0.0)
-    return sum(max(min(at + seconds, end) - max(at, happened.began), 0.0) for at, seconds in held_up)
-
-
-def calm_seconds(happened: Sequence[Happened], until: float, after: float) -> list[tuple[float, float]]:
-    """Returns the fault-free periods between 0 and `until`. Each fault is extended by `after` seconds."""
-    fault_free, at = [], 0.0
-    for fault in sorted(happened, key=lambda fault: fault.began):
-        if fault.began > at:
-            fault_free.append((at, fault.began))
-        at = max(at, fault.ended + after)
-    return [*fault_free, (at, until)] if until > at else fault_free

@@ -1,0 +1,9 @@
+"""`tester scenario`: runs a student's store, or their bare Raft, under load and faults.
+
+command.py ──settings.py──> pytest ──> tests/scenario.py ──> stage.py: the cluster, faults.py and clients.py
+                               │                                │
+                  tester.plugin.scenario ──> viewer.py <────────┘
+                                                └──> the screen, metrics.py, summary.py and the page
+
+A scenario is an ungraded test whose settings are in its name, so it is reported, replayed and shrunk like any other.
+"""

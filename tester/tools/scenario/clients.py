@@ -1,0 +1,84 @@
+"""The operations of a scenario's load: `get` and `put` calls for a store, and commands for a bare Raft."""
+
+from __future__ import annotations
+
+from collections import Counter
+
+from tester.clusters.raft_cluster import RaftCluster
+from tester.clusters.service_cluster import ReplicatedKVCluster
+
+__all__ = ["RaftClients", "StoreClients"]
+
+_KEYS = [f"k{number}" for number in range(40)]
+
+
+class StoreClients:
+    """Clerks that read and write random keys. Each `put` names the newest version that any clerk has seen."""
+
+    def __init__(self, cluster: ReplicatedKVCluster, count: int) -> None:
+        self._cluster = cluster
+        self._clerks = [cluster.clerk() for _ in range(count)]
+        self._version_by_key: Counter[str] = Counter()
+
+    def operate(self, client: int) -> str:
+        """Does one operation, and returns its outcome."""
+        clerk, random = self._clerks[client], self._cluster.random
+        key = _KEYS[random.below(len(_KEYS))]
+        # The second clerk only reads. A put would drive it away from a deposed leader that still answers gets.
+        if client == 1 or random.chance(500):
+            return self._get(client, key)
+        version = self._version_by_key[key]
+        outcome = clerk.put(key, f"{clerk.name} {clerk.requests}", version)
+        if outcome == "OK":
+            self._version_by_key[key] = max(self._version_by_key[key], version + 1)
+        return outcome
+
+    def _get(self, client: int, key: str) -> str:
+        least_version = self._version_by_key[key]
+        _, version, outcome = self._clerks[client].get(key)
+        if version < least_version:  # check now, because a report explains only the last seconds of a run
+            self._cluster.assert_linearizable()
+        self._version_by_key[key] = max(self._version_by_key[key], version)
+        return outcome
+
+    def finish(self) -> None:
+        """Reads every key once more, which shows a lost write, and checks the whole history."""
+        for key in sorted(self._version_by_key):
+            self._get(0, key)
+        self._cluster.assert_linearizable()
+
+
+class RaftClients:
+    """Clients that call `start` on the newest leader. An operation ends when any server applies its command.
+
+    Args:
+        calm_at: a time after the last fault. From then on, a command must be applied as quickly as in a graded test.
+    """
+
+    def __init__(self, cluster: RaftCluster, calm_at: float) -> None:
+        self._cluster, self._calm_at = cluster, calm_at
+        self._leader_by_term = cluster.rafts[0].trace.leaders
+
+    def operate(self, client: int) -> str:
+        cluster = self._cluster
+        command = cluster.command()
+        while cluster.now < self._calm_at:
+            if self._is_applied(command):
+                return "OK"
+            cluster.sleep(0.02)
+        cluster.one(command, 1)
+        return "OK"
+
+    def _is_applied(self, command: int) -> bool:
+        """Starts `command`, and waits until its index is applied or a newer leader appears."""
+        cluster, term = self._cluster, max(self._leader_by_term, default=0)
+        result = cluster.server(self._leader_by_term[term].source).start_surely(command) if term else None
+        if result is None or not result[2]:
+            return False
+        index, applied = result[0], cluster.applied
+        cluster.wait_until(lambda: index in applied.moments or max(self._leader_by_term) > term, within=2, every=0.001)
+        return index in applied.moments and applied.command(index) == command
+
+    def finish(self) -> None:
+        """Checks that all servers apply one more command."""
+        self._cluster.one(self._cluster.command(), self._cluster.n, allows_slow_repair=True)

@@ -1,0 +1,204 @@
+"""Plays a scenario on a simulated cluster. All figures come from the journal and from the clients' results."""
+
+from __future__ import annotations
+
+import random
+from bisect import bisect_right
+from collections import Counter
+from collections.abc import Callable
+
+from labrpc.wire.journal import Booted, Saving, Sent, Stopped
+from tester.clusters.raft_cluster import ELECTION_TIMEOUT, RaftCluster
+from tester.clusters.run import Run
+from tester.clusters.service_cluster import ReplicatedKVCluster
+from tester.clusters.storm import calm
+from tester.judge.scope import Scope
+from tester.judge.trace.raft_exchanges import INSTALL
+from tester.judge.trace.raft_trace import TraceListener
+from tester.scenario.load_statistics import LoadStatistics
+from tester.scenario.recoveries import Happened
+from tester.scenario.screen import ServerState
+from tester.tools.scenario.clients import RaftClients, StoreClients
+from tester.tools.scenario.faults import Fault
+from tester.tools.scenario.settings import Settings
+
+__all__ = ["Stage", "WatchedRun"]
+
+__tracebackhide__ = True
+
+_TICKS_A_SECOND = 20
+_DRAIN_SECONDS = 2
+"""After the end of the load, the clients have this long to begin the operations that still wait."""
+
+_MAX_RAFT_STATE = 10_000
+_SNAPSHOT_INTERVAL = 100
+_ROLES = {"L": "leader", "C": "candidate", "F": "follower", "-": "down"}
+
+
+class WatchedRun(Run):
+    """A run that somebody watches. Its repetitions for a report are plain runs, so they are not shown."""
+
+    on_tick: Callable[[Stage], None]
+
+
+class Stage:
+    """The cluster of one run, and what has happened to it. Times are those of the run, in seconds.
+
+    Attributes:
+        roles: see `Outcome.roles`. A role is the one that the server's messages show.
+        load_began: when the first operation could be due, or None if the cluster is not ready yet.
+        costs: during the load, the "rpcs" between servers, their "bytes", and the "saves".
+        backlog: the number of operations that waited for a free client, at the end of each second.
+    """
+
+    def __init__(self, run: Run, settings: Settings) -> None:
+        self.settings, self._run = settings, run
+        self._plan = settings.plan(run.seed)
+        self.cluster = _cluster_of(run, settings)
+        self.statistics = LoadStatistics()
+        self.faults: list[Happened] = []
+        self.roles: list[tuple[float, int, str, int]] = []
+        self.load_began: float | None = None
+        self.costs: Counter[str] = Counter()
+        self.has_sent_a_snapshot = False
+        self.backlog: list[int] = []
+        self._traces = self.cluster.rafts[0].trace.servers
+        self._role_by_server: dict[str, tuple[str, int]] = {}
+        self._due_times: list[float] = []
+        self._begun = 0
+        self._is_loaded = False
+        for server in self.cluster.names:
+            self._note_role(server)
+        self.cluster.journal.subscribe(self._on_event, [Sent, Saving, Booted, Stopped])
+
+    @property
+    def servers(self) -> list[ServerState]:
+        traces = (self._traces[name] for name in self.cluster.names)
+        return [ServerState(_ROLES[trace.role], trace.term, trace.applied_index) for trace in traces]
+
+    @property
+    def waiting(self) -> int:
+        """The number of operations that are due, but that no client has begun."""
+        return max(bisect_right(self._due_times, self.cluster.now) - self._begun, 0)
+
+    def play(self) -> None:
+        """Runs the load and the faults, and then checks that the cluster is whole again.
+
+        Raises:
+            AssertionError: the code under test has broken a rule.
+        """
+        cluster, settings = self.cluster, self.settings
+        cluster.spawn(self._tick)
+        cluster.one_leader()
+        clients: RaftClients | StoreClients = RaftClients(cluster, calm_at=settings.seconds + _DRAIN_SECONDS)
+        if isinstance(cluster, ReplicatedKVCluster):
+            clients = StoreClients(cluster, settings.clients)
+        self._begin_load()
+        tasks = [cluster.spawn(self._work, clients, client) for client in range(settings.clients)]
+        self._inject_faults()
+        for task in tasks:
+            task.join()
+        cluster.sleep(max(settings.seconds - cluster.now, 0))
+        self.backlog.append(self.waiting)
+        self._is_loaded = False
+        clients.finish()
+        cluster.rafts[0].begin_script(TraceListener())
+        calm.converge(cluster)
+
+    def _tick(self) -> None:
+        """Shows the run to its viewer. It ticks without a viewer too, so that the run is the same."""
+        for tick in range(_TICKS_A_SECOND * self.settings.seconds + 1):
+            self.cluster.sleep(max(tick / _TICKS_A_SECOND - self.cluster.now, 0))
+            if tick and tick % _TICKS_A_SECOND == 0:
+                self.backlog.append(self.waiting)
+            if isinstance(self._run, WatchedRun):
+                self._run.on_tick(self)
+
+    def _begin_load(self) -> None:
+        """Draws the times at which operations are due. They are independent of each other, as in real life."""
+        self.load_began = due = self.cluster.now
+        self._is_loaded = True
+        arrivals = random.Random(self._run.seed)
+        while self.settings.rate and (due := due + arrivals.expovariate(self.settings.rate)) < self.settings.seconds:
+            self._due_times.append(due)
+
+    def _next_due(self) -> float | None:
+        """Takes the next operation from the queue of all clients. Returns when it is due, or None at the end."""
+        now, end = self.cluster.now, self.settings.seconds
+        if not self.settings.rate:
+            return now if now < end else None
+        if self._begun == len(self._due_times) or now >= end + _DRAIN_SECONDS:
+            return None
+        self._begun += 1
+        return self._due_times[self._begun - 1]
+
+    def _work(self, clients: RaftClients | StoreClients, client: int) -> None:
+        while (due := self._next_due()) is not None:
+            self.cluster.sleep(max(due - self.cluster.now, 0))
+            called = self.cluster.now
+            outcome = clients.operate(client)
+            self.statistics.count(outcome, min(due, called), called, self.cluster.now)
+
+    def _inject_faults(self) -> None:
+        cluster = self.cluster
+        for number, step in enumerate(self._plan):
+            cluster.sleep(max(step.at - cluster.now, 0))
+            targets = step.targets(random.Random(step.draw), cluster.n, range(cluster.n), self._newest_leader)
+            fault = Fault(cluster, self.settings, step, targets)
+            if cluster.coordinator.streams.event("event/storm/fault", number, fault.text):  # a shrunk run may omit it
+                self.faults.append(happened := Happened(step, targets, cluster.now, cluster.now, text=fault.text))
+                fault.inject()
+                happened.ended = cluster.now
+
+    def _newest_leader(self) -> int | None:
+        """Waits briefly for a leader, and returns the one with the highest term."""
+        self.cluster.wait_until(
+            lambda: any(trace.role == "L" for trace in self._traces.values()), within=ELECTION_TIMEOUT
+        )
+        term_by_leader = {int(name): trace.led.term for name, trace in self._traces.items() if trace.role == "L"}
+        return max(term_by_leader, key=term_by_leader.__getitem__, default=None)
+
+    def _on_event(self, event: Sent | Saving | Booted | Stopped) -> None:
+        server = event.source if isinstance(event, Sent) else event.host
+        if server not in self.cluster.names:
+            return
+        self._note_role(server)
+        if self._is_loaded and isinstance(event, Saving):
+            self.costs["saves"] += 1
+        elif self._is_loaded and isinstance(event, Sent) and event.target in self.cluster.names:
+            self.costs["bytes"] += len(event.payload)
+            if not event.reply_to:
+                self.costs["rpcs"] += 1
+            if event.method == INSTALL:
+                self.has_sent_a_snapshot = True
+
+    def _note_role(self, server: str) -> None:
+        trace = self._traces[server]
+        state = _ROLES[trace.role], trace.term or 0
+        if self._role_by_server.get(server) != state:
+            self._role_by_server[server] = state
+            self.roles.append((self.cluster.now, int(server), *state))
+
+
+def _cluster_of(run: Run, settings: Settings) -> RaftCluster:
+    """Builds a cluster whose delays do not depend on the seed, so that two runs can be compared."""
+    run.scope = Scope(settings.part)
+    latency, limit = settings.network_ms / 1e3, settings.seconds + 180
+    cluster: RaftCluster
+    if settings.has_store:
+        size = _MAX_RAFT_STATE if settings.has_snapshots else -1
+        cluster = ReplicatedKVCluster(
+            run, settings.nodes, max_raft_state=size, latency=latency, stalls="never", time_limit=limit
+        )
+    else:
+        intervals = dict.fromkeys(range(settings.nodes), _SNAPSHOT_INTERVAL) if settings.has_snapshots else {}
+        config = {"snapshot_intervals": intervals}
+        cluster = RaftCluster(run, settings.nodes, config=config, latency=latency, stalls="never", time_limit=limit)
+    if settings.disk_ms and not run.options.is_real:
+        for server in cluster.names:
+            cluster.coordinator.disturb(server, "slow disk", settings.disk_ms / 1e3)
+    # Under load, a message may wait for the server's lock, so even a correct timer fires at unexpected times.
+    cluster.rafts[0].timers.judges = False
+    # A shrunk run omits whole faults, and not the single cuts of which they consist.
+    cluster.events.are_certain = cluster.network.events.are_certain = True
+    return cluster
