@@ -18,7 +18,7 @@ _BELOW = {
     "index": " ".join(SECTIONS),
     "guides/student": """
         handouts/0 handouts/threads handouts/[1-9]* handouts/asyncio handouts/simulator handouts/storms
-        guides/debugging guides/hunting guides/play guides/porcupine
+        guides/debugging guides/hunting guides/play guides/scenarios guides/porcupine
         command-line grading interfaces rules test-details glossary crosswalk sandbox journal
     """,
     "teaching/index": """
@@ -26,7 +26,7 @@ _BELOW = {
         teaching/moodle teaching/canvas teaching/gradescope teaching/github teaching/extending
         teaching/lab-from-a-clone gallery/README
     """,
-    "teaching/answers/index": "teaching/answers/[1-9]*",
+    "teaching/answers/index": "teaching/answers/[1-9]* teaching/answers/scenarios",
     "simulator/index": "simulator/own-cluster simulator/simulated-hosts simulator/grpc",
     "service/index": "service/clients service/operations service/metrics service/scenarios service/design",
     "about/quality": "about/speed about/other-labs about/architecture about/public changelog reference/*",

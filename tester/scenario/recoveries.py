@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 from collections.abc import Sequence
 from dataclasses import dataclass
 
@@ -27,7 +28,7 @@ class Happened:
             point. Unless `from_end`, it is at least `gap`. None if no answer came before the run ended.
         from_end: whether `recovery` is measured from the end of this fault and of all faults that overlap it.
         is_late: whether the recovery took longer than allowed.
-        is_felt: whether an operation was slow. If none was, `gap` and `recovery` only show how rare operations are.
+        slowest: the longest duration of an operation that ended during the fault or the recovery.
         text: the fault in words.
     """
 
@@ -40,17 +41,23 @@ class Happened:
     recovery: float | None = None
     from_end: bool = False
     is_late: bool = False
-    is_felt: bool = True
+    slowest: float = math.inf
     text: str = ""
+
+    @property
+    def is_felt(self) -> bool:
+        return self.is_late or self.slowest > SLOW_SECONDS
 
     @property
     def recovery_text(self) -> str:
         """The recovery time as text, with an asterisk if it is measured from the end of the fault."""
         if self.recovery is None:
             return "never" if self.is_late else "not seen"  # the run ended before
-        if not (self.is_felt or self.is_late):
+        if not self.is_felt:
             return "no outage"
-        return f"{self.recovery:.2f} s{' *' if self.from_end else ''}"
+        # If operations are rare, most of the time passed while nobody was asking the cluster.
+        is_upper_bound = self.slowest < self.recovery / 2
+        return f"{'< ' if is_upper_bound else ''}{self.recovery:.2f} s{' *' if self.from_end else ''}"
 
 
 def judge_recoveries(happened: Sequence[Happened], statistics: LoadStatistics, until: float, limit: float) -> None:
@@ -80,8 +87,7 @@ def judge_recoveries(happened: Sequence[Happened], statistics: LoadStatistics, u
             took = max(took, fault.gap)
         fault.recovery = None if answered is None else took
         fault.is_late = took > limit
-        _, slowest = statistics.answers(fault.began, max(fault.ended, ready + took) + SLOW_SECONDS)
-        fault.is_felt = slowest > SLOW_SECONDS
+        _, fault.slowest = statistics.answers(fault.began, max(fault.ended, ready + took) + SLOW_SECONDS)
 
 
 def calm_seconds(happened: Sequence[Happened], until: float, after: float) -> list[tuple[float, float]]:

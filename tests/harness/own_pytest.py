@@ -69,6 +69,7 @@ def run_tester(*arguments: str, typed: str = "") -> tuple[int, str]:
         mock.patch.multiple(sys, argv=["tester", *arguments], stdin=io.StringIO(typed), stdout=printed, stderr=printed),
         mock.patch("tester.tools.hunt.command.run_pytest", run_pytest),
         mock.patch("tester.tools.replay.request.run_pytest", run_pytest),
+        mock.patch("tester.tools.scenario.command.run_pytest", run_pytest),
         mock.patch("tester.tools.shrink.command.run_pytest", run_pytest),
         pytest.raises(SystemExit) as ended,
     ):

@@ -136,7 +136,8 @@ def _written_part(wanted: str | None, options: Options) -> str:
     needed = {"2C": "2B", "4B": "4A"}.get(part, part)
     if needed in file_by_part:
         sign = f"{file} still raises NotImplementedError" if (file := file_by_part[needed]) else "there is no store"
-        raise UsageError(f"part {needed} is not written yet ({sign}); write it first, or choose an earlier --part")
+        remedy = "write it, and delete any stub that you do not use" if file else "choose --part 2B, 2C or 2D"
+        raise UsageError(f"part {needed} is not written yet ({sign}); {remedy}")
     return part
 
 

@@ -83,6 +83,8 @@ class Settings:
         """Reads what `str` has written."""
         scenario, *pairs = text.split(",")
         value_by_name = dict(pair.partition("=")[::2] for pair in pairs)
+        if unknown := value_by_name.keys() - vars(cls).keys():
+            raise UsageError(f"a scenario has no setting {listed(sorted(unknown))}")
         try:
             return msgspec.convert({"scenario": scenario, **value_by_name}, cls, strict=False)
         except msgspec.ValidationError as error:

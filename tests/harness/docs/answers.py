@@ -39,7 +39,7 @@ def answers_in(page: Path) -> dict[str, str]:
 
 def files_with_answers(files: Mapping[str, bytes]) -> list[str]:
     """Returns the names of the files that contain an answer, whether as Markdown or as HTML."""
-    answers = [_words(answer) for page in ANSWERS.glob("[1-9]*.md") for answer in answers_in(page).values()]
+    answers = [_words(answer) for page in ANSWERS.glob("*.md") for answer in answers_in(page).values()]
     texts = {name: _words(_text_of(name, content)) for name, content in files.items()}
     return sorted(name for name, text in texts.items() if any(answer in text for answer in answers))
 

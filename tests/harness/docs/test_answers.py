@@ -48,6 +48,11 @@ def test_the_index_leads_to_the_answers_of_each_part(name):
     assert (ANSWERS / f"{name}.md").read_text(encoding="utf-8").startswith(f"# Answers for part {name.upper()}\n")
 
 
+def test_the_exercises_with_scenarios_have_answers():
+    questions = questions_in((DOCS / "guides" / "scenarios.md").read_text(encoding="utf-8"))
+    assert questions == list(answers_in(ANSWERS / "scenarios.md")) != []
+
+
 def test_questions_are_found_in_prose_but_not_in_reports():
     text = "1. **Vote.** Why is\n   [this](a.md) safe? Do it. (When?) Go on.\n\n```text\nvote? term 2\n```\n"
     assert questions_in(text) == ["Why is this safe?", "When?"]

@@ -1,0 +1,179 @@
+"""The command `tester scenario`: its output, its errors, and the labs in which it runs."""
+
+import shlex
+import shutil
+import socket
+import sys
+from pathlib import Path
+from unittest import mock
+
+import pexpect
+import pytest
+
+from tester.tools.scenario import viewer
+from tester.tools.scenario.settings import OFFERED
+from tests.harness.conftest import ROOT
+from tests.harness.own_pytest import outside_of_pytest, run_tester
+from tests.harness.pages import Page, assert_loads_nothing
+from tests.harness.solutions import NOT_OF_THE_LAB, plant_mutant
+from tests.harness.verdicts import golden
+
+SMALL = "--seconds", "7", "--rate", "20", "--clients", "3", "--nodes", "3"
+
+
+@pytest.fixture(autouse=True)
+def in_an_empty_folder(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+
+
+def summary_in(printed: str) -> str:
+    return printed[printed.index(" PASSED ") :].rstrip()
+
+
+@pytest.mark.smoke("tester scenario")
+def test_a_run_prints_its_faults_and_a_summary_and_writes_a_page():
+    code, printed = run_tester("scenario", "leader-churn", "--fast", *SMALL)
+
+    assert code == 0
+    assert "2.0 s  begins: leader" in printed
+    golden(summary_in(printed))
+    page = Path(".raftlab/leader-churn.html").read_text()
+    assert_loads_nothing(page)
+    assert Page(page).tags.count("svg") == 5
+
+
+def test_the_list_has_every_scenario():
+    assert [line.split()[0] for line in run_tester("scenario", "--list")[1].splitlines()] == list(OFFERED)
+
+
+class WallClock:
+    """Replaces the module `time`. Each look at the clock takes `step` seconds."""
+
+    def __init__(self, step: float) -> None:
+        self.now, self._step = 0.0, step
+
+    def monotonic(self) -> float:
+        self.now += self._step
+        return self.now
+
+    def sleep(self, seconds: float) -> None:
+        self.now += seconds
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("step", "wall_seconds"), [(0.001, 7), (0.05, 14)], ids=["fast computer", "slow computer"])
+def test_a_run_waits_for_the_wall_clock_and_has_the_figures_of_a_fast_run(monkeypatch, step, wall_seconds):
+    of_fast_run = summary_in(run_tester("scenario", "leader-churn", "--fast", *SMALL)[1]).splitlines()
+    monkeypatch.setattr(viewer, "time", clock := WallClock(step))
+
+    lines = summary_in(run_tester("scenario", "leader-churn", *SMALL)[1]).splitlines()
+
+    assert clock.now == pytest.approx(wall_seconds, abs=0.2)
+    assert [line for line in lines if "could not keep up" not in line] == of_fast_run
+    assert (lines != of_fast_run) is (wall_seconds > 7)
+
+
+@pytest.mark.slow
+def test_a_failure_is_reported_and_drawn_and_its_replay_command_shrinks_it(tmp_path):
+    plant_mutant("get-from-own-state", tmp_path / "stale")
+    shutil.copytree(ROOT / "tests" / "labs", "lab/tests/labs")
+    shutil.copy(ROOT / "tests" / "scenario.py", "lab/tests")
+    shutil.copy(ROOT / "pyproject.toml", "lab")
+
+    with mock.patch("tester.tools.scenario.command.material_root", return_value=tmp_path / "lab"):
+        code, printed = run_tester("scenario", "partition-leader", "--fast", "--solution", "stale", "--clients", "3")
+
+    assert code == 1
+    assert "a get saw an outdated version" in printed
+    assert "points" not in printed
+    assert "Broken: partition-leader" in Path(".raftlab/partition-leader.html").read_text()
+    [replay] = (line for line in printed.splitlines() if line.startswith("replay   pytest "))
+    code, shrunk = run_tester("shrink", *shlex.split(replay)[2:], "--budget", "3runs")
+    assert code == 0
+    assert "a get saw an outdated version" in shrunk
+    assert list(Path(".raftlab/shrunk").glob("test_scenario-partition-leader*.json"))
+
+
+@pytest.mark.slow
+def test_ctrl_c_prints_the_summary_so_far():
+    command = ["-m", "tester", "scenario", "leader-churn", "--seconds", "600", "--rate", "20"]
+    environment = {**outside_of_pytest("COLUMNS", "LINES"), "TERM": "xterm"}
+    with pexpect.spawn(
+        sys.executable, command, env=environment, dimensions=(24, 80), encoding="utf-8", timeout=300
+    ) as run:
+        run.expect("first answer after")
+        run.sendintr()
+        run.expect("STOPPED.*operations are linearizable.*the slowest recoveries")
+        run.expect(pexpect.EOF)
+
+    assert run.exitstatus == 130
+    assert "ended early" in Path(".raftlab/leader-churn.html").read_text()
+
+
+def test_a_page_that_cannot_be_written_does_not_spoil_the_result():
+    Path(".raftlab").write_text("not a folder")
+
+    code, printed = run_tester("scenario", "leader-churn", "--fast", "--part", "2b", *SMALL)
+
+    assert code == 0
+    assert "cannot write .raftlab/leader-churn.html" in printed
+
+
+@pytest.mark.parametrize(
+    "options",
+    [
+        "",
+        "mixed",
+        "unreliable --seconds 3",
+        "unreliable --seconds 601",
+        "unreliable --seconds 61 --part 2C",
+        "unreliable --part 3A",
+        "unreliable --rate -1",
+        "unreliable --rate inf",
+        "unreliable --nodes 2",
+        "unreliable --network-ms 0",
+        "unreliable --seed x",
+        "snapshot-catch-up --part 4A",
+        "slow-disk --clock real",
+        "unreliable --clock real --fast",
+        "unreliable --fast --metrics-port 9100",
+        "unreliable --metrics-port 70000",
+        "unreliable --report /nowhere/run.html",
+    ],
+)
+def test_bad_input_is_refused_before_anything_starts(options):
+    code, printed = run_tester("scenario", *options.split())
+
+    assert code == 2
+    golden(printed.rstrip())
+
+
+def test_a_busy_port_is_refused():
+    with socket.create_server(("127.0.0.1", 0)) as busy:
+        code, printed = run_tester("scenario", "unreliable", "--metrics-port", str(busy.getsockname()[1]))
+
+    assert code == 2
+    assert "Address already in use" in printed
+
+
+@pytest.mark.slow
+def test_a_lab_runs_the_latest_part_that_is_written(tmp_path):
+    assert run_tester("new", "lab")[0] == 0
+    assert Path("lab/deploy/monitoring/grafana/dashboards/store.json").is_file()
+
+    def scenario(*options):
+        return run_tester("scenario", "leader-churn", "--fast", "--solution", "lab", *SMALL, *options)
+
+    def solve(package):
+        shutil.copytree(
+            ROOT / package, f"lab/{package}", dirs_exist_ok=True, ignore=shutil.ignore_patterns(*NOT_OF_THE_LAB)
+        )
+
+    code, printed = scenario()
+    assert code == 2
+    golden(printed.rstrip())
+    solve("raft")
+    assert "commands in part 2D" in scenario()[1]
+    assert "part 4A is not written yet" in scenario("--part", "4B")[1]
+    solve("kvraft")
+    assert "operations are linearizable" in scenario()[1]

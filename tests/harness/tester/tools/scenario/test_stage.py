@@ -1,0 +1,230 @@
+"""Scenarios on a simulated cluster: their verdicts, their figures and their metrics."""
+
+import math
+import runpy
+from collections import Counter
+from itertools import pairwise
+from pathlib import Path
+
+import pytest
+from prometheus_client import CollectorRegistry
+
+from labrpc.base.verdict import Verdict
+from labrpc.errors import UsageError
+from labrpc.wire.journal import Faulted, Saving, Sent, Stopped
+from tester.clusters.run import Options, Run
+from tester.scenario.outcome import Promise
+from tester.tools.scenario.metrics import StageMetrics
+from tester.tools.scenario.settings import OFFERED, Settings
+from tester.tools.scenario.stage import Stage, WatchedRun
+from tester.tools.scenario.summary import outcome_of
+from tests.harness.conftest import ROOT
+from tests.harness.solutions import plant_mutant
+
+HELD = Promise("", True, "")
+
+
+@pytest.fixture
+def staged():
+    """Returns a function that makes a `Stage`. Its run is closed after the test."""
+    runs = []
+
+    def make(settings: str, *, seed: int = 1, solution: Path | None = None, run: Run | None = None) -> Stage:
+        runs.append(run or Run(seed, Options(solution=solution)))
+        return Stage(runs[-1], Settings.parse(settings))
+
+    yield make
+    for run in reversed(runs):
+        run.discard()
+
+
+def played(stage: Stage) -> Stage:
+    stage.play()
+    return stage
+
+
+# -------------------------------------------------------------- settings
+
+
+@pytest.mark.parametrize("text", ["unreliable", "leader-churn,part=2B,rate=0", "slow-disk,rate=0.5,network_ms=12.25"])
+def test_the_name_of_a_test_has_all_its_settings(text):
+    assert str(Settings.parse(text)) == text
+
+
+@pytest.mark.parametrize("text", ["", "mixed", "unreliable,rate=x", "unreliable,rate=nan", "unreliable,clerks=3"])
+def test_a_misspelt_name_of_a_test_is_refused(text):
+    with pytest.raises(UsageError):
+        Settings.parse(text)
+
+
+# -------------------------------------------------------------- verdicts
+
+
+@pytest.mark.slow
+@pytest.mark.exhaustive(but=["4B-snapshot-catch-up", "2B-leader-churn", "2D-kill-minority"])
+@pytest.mark.parametrize("name", OFFERED)
+@pytest.mark.parametrize("part", ["2B", "2D", "4B"])
+def test_the_reference_passes(staged, part, name):
+    if (part, name) == ("2B", "snapshot-catch-up"):
+        with pytest.raises(UsageError, match="needs the snapshots"):
+            staged(f"{name},part={part}")
+        return
+    stage = played(staged(f"{name},part={part},seconds=12,rate=50"))
+
+    events = Counter(type(event) for event in stage.cluster.journal if type(event) is not Faulted or event.at)
+    assert events[Faulted] + events[Stopped], "no fault took place"
+    assert stage.statistics.outcomes.total() > 450
+    assert not (part == "2B" and events[Stopped]), "a Raft of part 2B cannot survive a crash"
+    assert stage.has_sent_a_snapshot or name != "snapshot-catch-up"
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("mutant", "settings", "rule"),
+    [
+        ("get-from-own-state", "partition-leader", "linearizable"),
+        ("append-not-saved", "leader-churn,part=2C", "entries-saved"),
+        ("appends-at-the-end", "partition-leader,part=2B", "keeps-acknowledged"),
+    ],
+    ids=["stale reads", "entries are not saved", "no truncation"],
+)
+def test_a_mistake_fails_soon_after_it_shows(staged, tmp_path, mutant, settings, rule):
+    stage = staged(settings, solution=plant_mutant(mutant, tmp_path))
+
+    with pytest.raises(AssertionError) as caught:
+        stage.play()
+
+    assert Verdict.of(caught.value).rule == rule
+    assert stage.cluster.now < 10
+
+
+def test_watching_does_not_change_the_run(staged):
+    watched, ticks = WatchedRun(1), []
+    watched.on_tick = lambda stage: ticks.append(stage.servers)
+    settings = "leader-churn,seconds=7,rate=10,clients=2,nodes=3"
+    played(staged(settings, run=watched))
+
+    assert watched.journal_hash == played(staged(settings)).cluster.run.journal_hash
+    assert len(ticks) > 100
+
+
+# -------------------------------------------------------------- figures
+
+
+def percentile(values: list[float], percent: int) -> float:
+    return sorted(values)[math.ceil(len(values) * percent / 100) - 1]
+
+
+@pytest.mark.slow
+def test_the_figures_equal_a_count_from_the_journal_and_the_history(staged):
+    """With --rate 0 an operation is due when it is called, so the history has all that the figures need."""
+    stage = played(staged("leader-churn,seconds=8,rate=0,clients=4"))
+    history = [operation for operation in stage.cluster.clerks.history if operation.call_time < 8e9]
+    durations = [(operation.return_time - operation.call_time) / 1e9 for operation in history]
+    begin, end = min(op.call_time for op in history), max(op.return_time for op in history)
+    events = [event for event in stage.cluster.journal if begin <= event.at <= end]
+    messages = [event for event in events if type(event) is Sent and event.method.startswith("Raft.")]
+    [crash] = (event.at for event in events if type(event) is Stopped)
+    first_answer = min(op.return_time for op in history if op.call_time > crash)
+    answers = sorted(op.return_time for op in history)
+    longest_gap = max(later - earlier for earlier, later in pairwise(answers))
+
+    outcome = outcome_of(stage, HELD)
+
+    assert outcome.outcomes == Counter(operation.output.err for operation in history)
+    assert outcome.throughput[1] == sum(answer < 8e9 for answer in answers) / 8
+    assert outcome.throughput[0] == sum(answer >= 5e9 and answer < 8e9 for answer in answers) / 3
+    for percent in (50, 99, 100):
+        assert outcome.whole_times.percentile(percent) == pytest.approx(percentile(durations, percent), rel=0.005)
+    assert outcome.happened[0].recovery == pytest.approx(max(first_answer - crash, longest_gap) / 1e9, abs=0.011)
+    assert stage.costs == {
+        "rpcs": pytest.approx(sum(not message.reply_to for message in messages), abs=4),
+        "bytes": pytest.approx(sum(len(message.payload) for message in messages), abs=1000),
+        "saves": pytest.approx(sum(type(event) is Saving for event in events), abs=4),
+    }, "a message at the first or the last instant may count on either side"
+
+
+@pytest.mark.parametrize(("network_ms", "disk_ms"), [(2, 0), (10, 1), (2, 10)])
+def test_an_operation_takes_its_round_trips_and_saves(staged, network_ms, disk_ms):
+    settings = f"leader-churn,seconds=7,rate=10,clients=1,nodes=3,network_ms={network_ms},disk_ms={disk_ms}"
+
+    times = outcome_of(played(staged(settings)), HELD).times
+
+    assert times.percentile(50) == pytest.approx((4 * network_ms + 2 * disk_ms) / 1e3, rel=0.2)
+
+
+def test_too_few_clients_miss_the_rate(staged):
+    backlog = outcome_of(played(staged("leader-churn,seconds=7,clients=1,nodes=3")), HELD).backlog
+
+    assert backlog.is_missed
+    assert backlog.never_begun > 200
+
+
+@pytest.mark.parametrize(("clients", "text"), [(1, "no outage"), (20, "< 0.86 s")], ids=["all quick", "one retries"])
+def test_the_time_between_rare_operations_is_not_taken_for_an_outage(staged, clients, text):
+    """A follower crashes. Only a clerk that has not found the leader yet notices that."""
+    [fault] = outcome_of(
+        played(staged(f"snapshot-catch-up,seconds=12,rate=2,nodes=3,clients={clients}")), HELD
+    ).happened
+
+    assert fault.gap > 0.5
+    assert fault.recovery_text == text
+
+
+# -------------------------------------------------------------- metrics
+
+
+def measured(stage: Stage) -> tuple[StageMetrics, CollectorRegistry]:
+    registry, metrics = CollectorRegistry(), StageMetrics(stage)
+    registry.register(metrics)
+    return metrics, registry
+
+
+def total(registry: CollectorRegistry, name: str, **labels: str) -> float:
+    samples = (sample for family in registry.collect() for sample in family.samples if sample.name == name)
+    return sum(sample.value for sample in samples if labels.items() <= sample.labels.items())
+
+
+@pytest.mark.slow
+def test_the_metrics_count_what_happened_under_the_names_of_the_service(staged):
+    stage = staged("leader-churn,seconds=8,rate=50")
+    metrics, registry = measured(stage)
+    stage.play()
+    metrics.read_state()
+    history, journal = stage.cluster.clerks.history, stage.cluster.journal
+    series_in = runpy.run_path(ROOT / "docs/tables/metrics_table.py")["_series_in"]
+    files = ("metrics/metrics.py", "metrics/node_gauges.py", "client_metrics.py")
+    of_service = {name: set(labels) for file in files for name, labels, _ in series_in(ROOT / "kvraft/service" / file)}
+
+    for family in registry.collect():
+        name = f"{family.name}_total" if family.type == "counter" else family.name
+        assert family.samples, name
+        assert set(family.samples[0].labels) - {"le"} == of_service[name]
+    assert total(registry, "kv_client_requests_total") == len(history)
+    assert total(registry, "kv_client_failures_total") == sum(
+        op.output.err != "OK" for op in history if op.input.op == "put"
+    )
+    requests = [event for event in journal if type(event) is Sent and not event.reply_to]
+    assert total(registry, "kv_client_retries_total") == sum(sent.method[:3] == "KV." for sent in requests) - len(
+        history
+    )
+    assert total(registry, "raft_rpc_total") == pytest.approx(
+        sum(sent.method[:5] == "Raft." for sent in requests), abs=8
+    )
+    assert total(registry, "raft_rpc_total", method="AppendEntries", ok="false") > 0
+    assert total(registry, "raft_disk_writes_total", kind="log") == sum(type(event) is Saving for event in journal)
+    assert total(registry, "raft_leader_elected_total") == len(stage.cluster.rafts[0].trace.leaders) == 2
+    assert total(registry, "raft_role", role="leader") == 1
+
+
+def test_a_crashed_server_has_no_role_and_its_links_are_down(staged):
+    stage = staged("leader-churn,nodes=3")
+    metrics, registry = measured(stage)
+    stage.cluster.crash(2)
+
+    metrics.read_state()
+
+    assert registry.get_sample_value("raft_role", {"node": "0", "role": "follower"}) == 1
+    assert registry.get_sample_value("raft_role", {"node": "2", "role": "follower"}) is None
+    assert registry.get_sample_value("raft_peer_connected", {"node": "0", "peer": "1"}) == 1
+    assert registry.get_sample_value("raft_peer_connected", {"node": "0", "peer": "2"}) == 0
