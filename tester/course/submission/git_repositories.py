@@ -13,7 +13,7 @@ import stat
 import subprocess
 import threading
 from collections.abc import Collection, Iterator
-from pathlib import Path
+from pathlib import Path, PurePosixPath
 
 from labrpc.errors import UsageError
 from tester.course.submission.folders_and_archives import MOST_FILE, MOST_MEMBERS, FileType, Member, Refused
@@ -21,6 +21,7 @@ from tester.course.submission.folders_and_archives import MOST_FILE, MOST_MEMBER
 __all__ = ["GitSource", "git_folder"]
 
 _MOST_LISTING = 32 << 20
+_MOST_BRANCHES = 20
 _TIMEOUT_S = 60.0
 _ENVIRONMENT = {
     "PATH": os.environ.get("PATH", os.defpath),
@@ -74,7 +75,9 @@ class GitSource:
                 raise Refused(f"{part.name} in the repository's git folder is a symbolic link; submit a full clone")
         commit = self._run("rev-parse", "--verify", "--quiet", "--end-of-options", f"{rev}^{{commit}}", optional=True)
         if not commit.strip():
-            raise Refused(f"the repository has no commit {rev[:100]!a}")
+            branches = ", ".join(self._branches())
+            remark = f", but it has these branches: {branches}" if branches and rev == "HEAD" else ""
+            raise Refused(f"the repository has no commit {rev[:100]!a}{remark}")
         self.commit = commit.decode("ascii").strip()
         if until is not None:
             self.commit = self._last_commit(f"--min-age={int(until)}")
@@ -105,6 +108,28 @@ class GitSource:
                 with contextlib.suppress(ValueError, OverflowError):
                     return float(int(line.rsplit(b" ", 2)[1]))
         raise Refused("its last commit has no date")
+
+    def branches_with_work(self, packages: Collection[str]) -> list[str]:
+        """Returns the branches that have changed Python files in `packages` since they left this commit's history."""
+        branches = []
+        for name, commit in self._branches(f"--no-merged={self.commit}").items():
+            fork = self._run("merge-base", self.commit, commit, optional=True).decode("ascii").strip()
+            # After a squashed merge, the branch's changes are in this commit although its commits are not.
+            paths = self._changed_paths(fork or self.commit, commit) & self._changed_paths(self.commit, commit)
+            if any(path.suffix == ".py" and {*path.parts} & {*packages} for path in paths):
+                branches.append(name)
+        return branches
+
+    def _changed_paths(self, old_commit: str, new_commit: str) -> set[PurePosixPath]:
+        listing = self._run("diff-tree", "-r", "-z", "--name-only", old_commit, new_commit)
+        return {PurePosixPath(os.fsdecode(path)) for path in listing.split(b"\0")}
+
+    def _branches(self, *conditions: str) -> dict[str, str]:
+        """Returns the commit of each of the newest local and remote branches, by name."""
+        options = (f"--count={_MOST_BRANCHES}", "--sort=-committerdate", "--format=%(objectname) %(refname:lstrip=2)")
+        listing = self._run("for-each-ref", *options, *conditions, "refs/heads", "refs/remotes", optional=True)
+        lines = (line.split(" ", 1) for line in listing.decode(errors="replace").split("\n")[:-1])
+        return {name: commit for commit, name in lines if not name.endswith("/HEAD")}
 
     def members(self) -> Iterator[Member]:
         listing = self._run("ls-tree", "-r", "-z", "--full-tree", self.commit)

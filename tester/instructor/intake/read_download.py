@@ -16,6 +16,7 @@ from pathlib import Path
 from typing import Any
 
 from labrpc.errors import UsageError
+from tester.base.text import some
 from tester.course.commands import on_os_error
 from tester.course.runs.grades_database import FILE as GRADES
 from tester.course.submission.folders_and_archives import (
@@ -54,6 +55,7 @@ from tester.instructor.intake.one_for_each_student import Taken, one_for_each_st
 from tester.instructor.intake.upload_hash import upload_hash
 from tester.instructor.platforms.gradescope import METADATA, submitters_in
 from tester.instructor.platforms.owner import Owner
+from tester.parts import packages_of
 
 __all__ = [
     "doubtful",
@@ -397,9 +399,27 @@ def _take_repository(path: Path, parts: Collection[str], rev: str, until: float 
         return GitSource(folder, rev or "HEAD", until)
 
     taken = _taken(path.resolve().name.removesuffix(".git"), read_work(source, parts))
+    if rev in ("", "HEAD"):
+        taken = _note_other_branches(taken, path, parts)
     if rev in ("", "HEAD") and until is None and (path / ".git").is_dir():
         return _note_uncommitted(taken, take_folder(path, parts=parts))
     return taken
+
+
+def _note_other_branches(taken: Taken, path: Path, parts: Collection[str]) -> Taken:
+    """Adds a note to `taken` if the repository at `path` has work on branches that are not checked out."""
+    packages = {package for part in parts for package in packages_of(part)} or PACKAGES
+    found = in_child(lambda: {"branches": GitSource(git_folder(path) or path).branches_with_work(packages)})
+    if not found.get("branches"):
+        return taken
+    note = one_line(
+        f"only the checked-out branch is graded, but there is unmerged work on {some(found['branches'])}; to grade a "
+        "branch, give `tester grade` the repository as PATH@BRANCH"
+    )
+    result = taken.result
+    if isinstance(result, Refusal):
+        return replace(taken, result=replace(result, reason=f"{result.reason}; {note}"))
+    return replace(taken, result=replace(result, notes=(*result.notes, note)))
 
 
 def _note_uncommitted(taken: Taken, beside: Submission | Refusal) -> Taken:
