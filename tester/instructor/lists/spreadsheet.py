@@ -151,6 +151,8 @@ def parse_tables(
     path: Path, data: bytes, is_header: Callable[[Sequence[str]], bool], expected: str, *, is_exact: bool = False
 ) -> Iterator[Table]:
     """Does what `read_tables` does, given the file's content. With `is_exact`, a workbook's numbers are not rounded."""
+    if not data:
+        raise UsageError(f"{path} is empty; save the list again, with a first line that names the columns: {expected}")
     if is_workbook(data):
         sheet = read_workbook(path, data, is_exact=is_exact)
         if sheet.others:

@@ -51,6 +51,10 @@ class Sheet:
     others: tuple[str, ...]
 
 
+_OPEN_DOCUMENT = b"mimetypeapplication/vnd.oasis.opendocument"
+"""The name and the content of the first file in such an archive, which is never compressed."""
+
+
 def is_workbook(data: bytes) -> bool:
     """Whether `data` begins like the file of a spreadsheet program, even in a format that we cannot read."""
     return data.startswith((b"PK\3\4", b"\xd0\xcf\x11\xe0"))
@@ -72,6 +76,8 @@ def read_workbook(path: Path, data: bytes, *, is_exact: bool = False) -> Sheet:
     how = "save it as CSV UTF-8 or as .xlsx"
     if not data.startswith(b"PK"):
         raise UsageError(f"{path} is in an old Excel format; {how}")
+    if _OPEN_DOCUMENT in data[:100]:
+        raise UsageError(f"{path} is in the OpenDocument format, which raftlab cannot read; {how}")
     try:
         import openpyxl
     except ImportError:
