@@ -21,12 +21,12 @@ from tester.base.text import some
 from tester.course.commands import on_os_error
 from tester.course.update.handout_headers import HANDOUTS, handout_of
 from tester.course.update.marker import digest_of, marker_in
-from tester.instructor.release.page_comments import without_comments
+from tester.instructor.release.page_comments import myst_comments, without_comments
 from tester.instructor.release.page_links import linked_paths
 from tester.instructor.release.release_rules import Manifest
 from tester.parts import PACKAGES, TABLE
 
-__all__ = ["course_pages", "page_warnings"]
+__all__ = ["course_pages", "page_warnings", "withheld_files"]
 
 _PAGE_OF_A_HANDOUT = re.compile(rf"{HANDOUTS}/[0-9][a-z]?(-[^/]*)?\.md")
 
@@ -73,12 +73,31 @@ def page_warnings(manifest: Manifest, course: Path | None, tree: Collection[str]
             f"students get your version of {some(replaced, 20)}, so raftlab's corrections will not reach them there; "
             f"if you only want to add text, use the key `notice` in {FILE} instead"
         )
-    used = {*pages, *(path for path in tree if path not in manifest.places)}
-    if unused := [path for path in _meant_for_students(manifest, course.parent) if path not in used]:
+    if unused := withheld_files(manifest, course, tree):
         yield (
             f"students do not get your {', '.join(unused)}; to hand out a file, put it below docs in a course's folder "
             f"outside the lab, and link to it from a page such as {HANDOUTS}/2a-notes.md or {HANDOUTS}/0-rules.md"
         )
+    for path in unused:
+        if (name := _as_page_of_a_handout(path)) != path and _is_page_of_a_handout(name):
+            yield f"{path} stays back because of a capital letter or `_` in its name; to hand it out, call it {name}"
+    for path, content in pages.items():
+        if lines := myst_comments(path, content):
+            yield (
+                f"students can read the line `{lines[0]}` in {path}; if it is private, put it between <!-- and -->, "
+                "and otherwise begin it with a backslash"
+            )
+
+
+def withheld_files(manifest: Manifest, course: Path, tree: Collection[str]) -> list[str]:
+    """Returns the course's files that seem meant for students, but are not in the lab with the paths `tree`."""
+    used = {*course_pages(manifest, course), *(path for path in tree if path not in manifest.places)}
+    return [path for path in _meant_for_students(manifest, course.parent) if path not in used]
+
+
+def _as_page_of_a_handout(path: str) -> str:
+    """Corrects a name such as docs/handouts/2B_notes.md to docs/handouts/2b-notes.md."""
+    return re.sub(rf"(?<=^{HANDOUTS}/)[0-9][A-Za-z]?_?", lambda part: part[0].lower().replace("_", "-"), path)
 
 
 def _meant_for_students(manifest: Manifest, folder: Path) -> list[str]:

@@ -13,18 +13,18 @@ from markdown_it.token import Token
 from labrpc.errors import UsageError
 from tester.base.stored_files import decoded
 
-__all__ = ["MARKUP", "without_comments"]
+__all__ = ["MARKUP", "myst_comments", "without_comments"]
 
 MARKUP = (".htm", ".html", ".svg")
 
+_PAGES = (".md", ".markdown")
 _MARKDOWN = MarkdownIt("commonmark", {"store_labels": True}).enable("table")
 _COMMENT = re.compile(
     r"""
     (?<!\\) (?P<html> <!-- (?: -?> | (?s:.*?) --!?> )? )
     | ^ (?: [ \t>] | [-*+][ ] | \d+[.)][ ] )*                           # the marks of quotations and lists
       (?P<line>
-        % .* | \+\+\+[ ] .*                                             # MyST hides the text after % and +++
-        | \[ [^\]\n]* \]: [ \t]* (?: \# | <> ) (?= [("'] | [ \t]+\S )   # as in [//]: # (text)
+        \[ [^\]\n]* \]: [ \t]* (?: \# | <> ) (?= [("'] | [ \t]+\S )     # as in [//]: # (text)
           [ \t]* (?: \( (?: [^()] | \([^()]*\) )* \) | "[^"]*" | '[^']*' )? .*
       )
     """,
@@ -34,7 +34,9 @@ _MARKS = ("<!-- course -->", "<!-- end -->", "<!-- -->")
 """These comments stay. Two enclose a handout's header, which must be found again, and the third separates lists."""
 
 _FRONT_MATTER = re.compile(r"\A---\n(?:#.*\n)*[\w-]+:(?:.*\n)+?---\n")
-_DIRECTIVE_WITH_TEXT = re.compile(r"\{(?!code|sourcecode)")
+_DIRECTIVE_WITH_TEXT = re.compile(
+    r"\{(admonition|attention|caution|danger|dropdown|error|hint|important|note|seealso|tip|warning)\}"
+)
 _COMMENT_IN_MARKUP = re.compile(rb"(?P<code><(script|style)\b[^>]*(?<!/)>.*?</\2>)|<!--.*?-->", re.DOTALL)
 _PROBE = "\U0010fffd"
 """A character for private use, which no page contains."""
@@ -50,13 +52,21 @@ def without_comments(path: str, content: bytes) -> bytes:
     """
     if path.lower().endswith(MARKUP):
         return _COMMENT_IN_MARKUP.sub(rb"\g<code>", content)
-    if not path.lower().endswith((".md", ".markdown")):
+    if not path.lower().endswith(_PAGES):
         return content
     try:
         text = re.sub("\r\n?", "\n", decoded(content))
     except UnicodeDecodeError as error:
         raise UsageError(f"{path} is not UTF-8 (byte {error.start}); save it as UTF-8") from None
     return _visible_markdown(path, text).encode()
+
+
+def myst_comments(path: str, content: bytes) -> list[str]:
+    """Returns the lines of a page that MyST would hide, so that their author may take them for comments."""
+    if not path.lower().endswith(_PAGES):
+        return []
+    paragraphs = [token.content for token in _MARKDOWN.parse(content.decode()) if token.type == "inline"]
+    return re.findall(r"(?m)^ *((?:%|\+\+\+ ).*)", "\n".join(paragraphs))
 
 
 @functools.cache

@@ -8,7 +8,7 @@ import pytest
 from markdown_it import MarkdownIt
 
 from labrpc.errors import UsageError
-from tester.instructor.release.page_comments import without_comments
+from tester.instructor.release.page_comments import myst_comments, without_comments
 from tests.harness.conftest import ROOT
 
 
@@ -27,8 +27,7 @@ def cleaned(text: str, path: str = "page.md") -> str:
         ("- a\n\n    <!-- x -->\n- b\n", "- a\n\n- b\n"),
         ("|a|\n|-|\n<!-- |x| -->\n|b <!-- x | x -->|\n", "|a|\n|-|\n|b |\n"),
         ("<div>\n    <!-- x -->\n</div>", "<div>\n</div>"),
-        ("```{note}\na\n% x\n<!-- x -->\n```\n", "```{note}\na\n```\n"),
-        ("a\n% x\n%x\n> % x\n+++ x\nb", "a\nb"),
+        ("```{note}\na\n<!-- x -->\n```\n", "```{note}\na\n```\n"),
         ("a\n[//]: # (x (x)\nx)\n[comment]: <> 'x'\n[//]: # x\nb", "a\nb"),
         ('[x x]: #\n[//]: x.md\n  "x"\n[//]: x\n\na', "\na"),
         ("<!-- [x] -->\n\n[x]: x.pdf\n", "\n"),
@@ -48,6 +47,10 @@ def test_a_comment_is_removed(text, expected):
         "```{code-block} tex\n% a\n```\n",
         "`<!-- a -->`, ``a ` <!-- a -->`` and \\<!-- a -->",
         "10% of\n\\% a",
+        "loses 10\n% a day\n\n> % a\n\n- %d\n\n+++ b/raft.py\n",
+        "```{.console}\n% tester check\n```\n",
+        "```{.html}\n<!-- a -->\n```\n",
+        "```{python}\n[//]: # (a)\n```\n",
         '[a][b], ![c] and [top]\n\n[B]: #b "a"\n[c]: c.png\n[top]: #\n',
         "---\na\n\n---\n",
         "<!-- course -->\n> a\n<!-- end -->\n",
@@ -55,6 +58,11 @@ def test_a_comment_is_removed(text, expected):
 )
 def test_what_is_no_comment_stays(text):
     assert cleaned(text) == text
+
+
+def test_a_line_that_only_myst_would_hide_is_found_outside_of_code():
+    page = b"a\n% x\n\\% b\n\n> +++ y\n\n```\n% ls\n```\n"
+    assert myst_comments("page.md", page) == ["% x", "+++ y"]
 
 
 def test_a_picture_loses_its_comments_but_not_its_style():
