@@ -13,7 +13,19 @@ from rich.text import Text
 
 from labrpc.errors import UsageError
 
-__all__ = ["ALL_RUNS", "FRESH", "PARTS", "WALL_LIMIT", "WORKERS", "as_command", "names", "on_os_error", "say", "warn"]
+__all__ = [
+    "ALL_RUNS",
+    "FRESH",
+    "PARTS",
+    "WALL_LIMIT",
+    "WORKERS",
+    "as_command",
+    "names",
+    "on_os_error",
+    "say",
+    "say_stopped",
+    "warn",
+]
 
 PARTS = typer.Option(
     help="The parts to grade, separated by commas, such as 2A,2B.",
@@ -70,6 +82,13 @@ def on_os_error(text: str) -> Iterator[None]:
 def say(console: Console, text: str, style: str = "") -> None:
     """Prints `text` as it is: without markup, and without breaking its lines."""
     console.print(Text(text, style=style), soft_wrap=True)
+
+
+def say_stopped(console: Console, text: str) -> None:
+    """Prints `text` after Ctrl-C, which may have left a line in the console's buffer although it was printed."""
+    with console.capture():  # the capture takes that line out of the buffer
+        pass
+    say(console, text)
 
 
 def warn(err: Console, *texts: str) -> None:

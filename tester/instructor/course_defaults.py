@@ -23,7 +23,7 @@ from tester.base.course_parts import FILE
 from tester.course.commands import names, say, warn
 from tester.course.rules.course_rules import load_course
 from tester.course.rules.course_table import INSTRUCTOR
-from tester.instructor.course_secret import check_secret
+from tester.instructor.course_secret import check_secret, keep_private
 from tester.instructor.instructor_table import InstructorTable, alternatives_of, has_table
 
 __all__ = ["with_course_defaults"]
@@ -32,20 +32,23 @@ _Options = dict[str, Any]
 
 _LIST_SUFFIXES = (".csv", ".xlsx", ".xlsm", ".json", ".tsv", ".xls", ".ods")
 """In order of preference. The last two cannot be read, but an error is better than a list that is overlooked."""
+_OPTIONAL_LIST = "is_late_list_optional"
+"""The parameter of `tester grade` that only this module sets. It is no option of the command line."""
 
 
 def with_course_defaults(command: Callable[..., None], *same: str, **renamed: str) -> Callable[..., None]:
     """Returns a wrapper of the Typer command `command` that takes omitted options from course.toml.
 
     `command` must have a parameter called `course`, for the path of the course file. Only the parameters listed in
-    `same` and `renamed` are filled in.
+    `same` and `renamed` are filled in. The wrapper also keeps the course's private files out of git.
 
     Args:
         same: the names of parameters that are read from the key of the same name in [instructor].
         renamed: maps a parameter to a key with another name: `out="results"` fills `out` from the key `results`.
     """
     keys = {**renamed, **{name: name for name in same}}
-    parameters = inspect.signature(command, eval_str=True).parameters
+    parameters = dict(inspect.signature(command, eval_str=True).parameters)
+    parameters.pop(_OPTIONAL_LIST, None)
     needed = [name for name, arg in parameters.items() if arg.default is arg.empty and name in (*keys, "course")]
 
     def filled(context: typer.Context, **options: Any) -> None:
@@ -63,6 +66,9 @@ def with_course_defaults(command: Callable[..., None], *same: str, **renamed: st
         for name in needed:
             if not options[name]:
                 raise _missing_option(spelled[name], keys.get(name), options["course"])
+        if not options.get("dry_run"):
+            own_paths = [options[name] for name in ("out", "hidden_seed_file") if options.get(name)]
+            keep_private(err, options["course"], results=options.get("grades"), besides=own_paths)
         command(**options)
 
     # Typer reads the options from the signature. None is required there, because course.toml may still supply it.
@@ -154,13 +160,17 @@ def _from_course(
     found = {name: value for name, value in values.items() if value is not None}
     lacking = [name for name in _lacking(options | found, needed) if name in keys]
     paths = {name: _default_path(err, table, keys[name], parts, spelled[name]) for name in lacking}
-    if "submitted" in keys:
-        paths["submitted"] = _default_late_list(err, table, parts, is_complete=not lacking)
     defaults = {name: default for name, default in paths.items() if default is not None}
+    filled = {name: _as_option(name, value) for name, value in (found | defaults).items()}
+    if "submitted" in keys:
+        late_options = _default_late_list(err, table, parts, options | filled, is_complete=not lacking)
+        filled |= late_options
+        if late_options:
+            defaults["submitted"] = late_options["submitted"]
     _check_secret(path, options | found, defaults)
     _say_values(err, f"from {path}", found, keys)
     _say_values(err, f"by default for {path}", defaults, keys)
-    return {name: _as_option(name, value) for name, value in (found | defaults).items()}
+    return filled
 
 
 def _check_secret(course: Path, options: _Options, defaults: _Options) -> None:
@@ -196,14 +206,41 @@ def _default_path(err: Console, table: InstructorTable, key: str, parts: Sequenc
     return path
 
 
-def _default_late_list(err: Console, table: InstructorTable, parts: Sequence[str], *, is_complete: bool) -> Path | None:
-    """Returns the list of late work, if there is one. A command that `is_complete` without defaults is not refused."""
+def _default_late_list(
+    err: Console, table: InstructorTable, parts: Sequence[str], options: _Options, *, is_complete: bool
+) -> _Options:
+    """Returns the options that apply the list of late work at its default path, if it is about the graded work.
+
+    Args:
+        options: the command's options, with all other defaults.
+        is_complete: whether the command needed no other default.
+    """
     paths = {_saved_list(err, table.default("submitted", part)) for part in parts or [""]}
-    if is_complete and len(paths) > 1:
-        lists = ", ".join(sorted(str(path) for path in paths if path))
+    lists = ", ".join(sorted(str(path) for path in paths if path))
+    if not lists:
+        return {}
+    class_places = {_place(table, "submissions", part) for part in parts or [""]} - {None}
+    sources = {_without_revision(source).resolve() for source in options["submissions"] or ()}
+    has_own_work = any(place in class_places for source in sources for place in (source, *source.parents))
+    is_into_own_results = options["out"] and options["out"].resolve() == _place(table, "results")
+    if is_complete and not has_own_work and not is_into_own_results:
+        warn(err, f"{lists} is ignored, because other work is graded into another folder; to apply it, use --submitted")
+        return {}
+    # Nobody has asked for the list, so it may stop only the short command that grades the whole class.
+    is_optional = is_complete or not sources <= class_places
+    if is_optional and len(paths) > 1:
         warn(err, f"the late work in {lists} is ignored, because several parts are graded; name one part with --parts")
-        return None
-    return _common_path(paths, parts, "--submitted")
+        return {}
+    return {"submitted": _common_path(paths, parts, "--submitted"), _OPTIONAL_LIST: is_optional}
+
+
+def _place(table: InstructorTable, key: str, part: str = "") -> Path | None:
+    path = table.value(key, [part], "") or table.default(key, part)
+    return path.resolve() if path else None
+
+
+def _without_revision(source: str) -> Path:
+    return Path(source) if Path(source).exists() else Path(source.rpartition("@")[0] or source)
 
 
 def _saved_list(err: Console, default: Path | None) -> Path | None:

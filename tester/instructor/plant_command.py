@@ -14,6 +14,7 @@ from tester.base.shell_words import quoted, relative
 from tester.clusters.run import reference_root
 from tester.course.commands import on_os_error, say
 from tester.instructor import correct_designs, mutants
+from tester.instructor.course_secret import keep_private
 from tester.instructor.planted_changes import CORRECT
 from tester.parts import PACKAGES
 
@@ -55,6 +56,7 @@ def plant(
       tester plant double-vote .raftlab/planted/double-vote
     """
     console = Console(highlight=False)
+    keep_private(console, None)
     mutant = _find(name)
     for package in PACKAGES:
         if (folder / package).exists():

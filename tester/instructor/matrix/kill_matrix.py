@@ -17,7 +17,7 @@ from labrpc.base.output_paths import DASH_HELP, STDOUT, check_one_stdout, output
 from labrpc.errors import UsageError
 from labrpc.simulation.disturbance import SCHEDULES, check_schedule
 from tester.clusters.run import Options, reference_root
-from tester.course.commands import as_command, say
+from tester.course.commands import as_command, say, say_stopped
 from tester.engine.graded import graded_tests
 from tester.engine.interrupts import STOPPED
 from tester.instructor import mutants
@@ -190,7 +190,7 @@ def kill_matrix(out: Console, err: Console, request: MutantsRequest) -> int:
         try:
             findings = with_reports(err, root, findings, _REPORTS, workers=request.workers, fresh=request.fresh)
         except KeyboardInterrupt:
-            say(err, CONTINUES)
+            say_stopped(err, CONTINUES)
             return STOPPED
     comparison = compare(by_schedule) if request.schedules else []
     _write_files(request, findings, comparison, measurement)

@@ -18,7 +18,7 @@ from msgspec.structs import asdict
 from rich.console import Console
 
 from labrpc.errors import HarnessError, UsageError
-from tester.course.commands import say
+from tester.course.commands import say, say_stopped
 from tester.course.runs.jobs_and_outcomes import Job
 from tester.course.runs.worker_pool import Limits, LocalPool, Lost, Task, Worker
 from tester.engine import code_fingerprint as fingerprint
@@ -28,7 +28,7 @@ from tester.instructor.matrix.planned_runs import WORKER, PlannedRuns, key_of, k
 
 __all__ = ["CONTINUES", "run_missing"]
 
-CONTINUES = "stopped; the results are saved, and the same command continues from there"
+CONTINUES = "stopped; the results are saved, and the same command, without --fresh, continues from there"
 
 _LIMITS = Limits(wall_s=3600.0, silence_s=600.0, memory=4 << 30)
 """Generous limits, meant only to catch a hung worker.
@@ -92,7 +92,7 @@ def run_missing(
                     summary = describe(plan, results.known(plan.subject))
                     say(err, f"[{finished}/{len(plans)}] {name_of(plan)}: {summary}")
     except KeyboardInterrupt:
-        say(err, CONTINUES)
+        say_stopped(err, CONTINUES)
         return False
     seconds, cpu = time.monotonic() - began, _children_cpu() - cpu_began
     say(err, f"{seconds:.0f} s, of which the runs took {cpu:.0f} s of CPU time")

@@ -283,8 +283,8 @@ def _unresolved(scores: Sequence[SubmissionScore]) -> list[Markup]:
         for test in score.unresolved
     ]
     caption = (
-        "Test runs that are still missing, or in which raftlab itself failed. Run the same grading command again to "
-        "repeat them."
+        "Test runs that are still missing, or in which raftlab itself failed. To repeat them, run the grading "
+        "command again, without --fresh."
     )
     return _table(caption, [Column("submission"), Column("test", "names"), Column("", "words")], rows)
 

@@ -75,6 +75,8 @@ def read_class(
             f"ignored: {', '.join(ignored)}; only folders, archives and repositories count as submissions, except for "
             "hidden ones and the results folder of `tester grade`",
         )
+    if request.is_late_list_optional:
+        request = _without_unusable_list(err, facts, taken, request, course, outcomes)
     download, warnings = record_download(facts, taken, request, course, outcomes)
     warnings += apply_exceptions(facts, request.course, term)
     titles = facts.roster.titles()
@@ -82,6 +84,20 @@ def read_class(
     notes = [f"{plain(titles[key])}: {note}" for key, work in results.items() for note in work.notes]
     warn(err, *doubtful(taken), *dict.fromkeys(warnings), *notes)
     return download
+
+
+def _without_unusable_list(
+    err: Console, facts: Facts, taken: Sequence[Taken], request: ClassInput, course: Course, outcomes: Outcomes
+) -> ClassInput:
+    """Returns `request`, but without its list of late work if that list would stop the command."""
+    try:
+        record_download(copy.deepcopy(facts), taken, request, course, outcomes)
+    except UsageError as error:
+        without_list = replace(request, submitted=None)
+        record_download(copy.deepcopy(facts), taken, without_list, course, outcomes)  # raises if the cause is another
+        warn(err, f"{request.submitted} is ignored, so it makes nobody late: {error}")
+        return without_list
+    return request
 
 
 def _take_submissions(
@@ -132,7 +148,8 @@ def record_download(
     repairs = Repairs(facts, course.parts, earns_nothing, is_single=len(request.submissions) == 1)
     warnings += repairs.keep(download)
     if request.submitted is not None and late_list is not None:
-        times = by_file(request.submitted, late_list, course, matcher, download)
+        is_optional = request.is_late_list_optional
+        times = by_file(request.submitted, late_list, course, matcher, download, may_name_others=is_optional)
         warnings += keep_over_drafts(facts, course.parts, download, times)
     elif request.late_by_commit or request.at_deadline:
         times = lateness.by_commit(course, download, warnings)

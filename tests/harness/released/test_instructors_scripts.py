@@ -19,7 +19,7 @@ import pytest
 from tests.harness.conftest import ROOT
 from tests.harness.own_pytest import outside_of_pytest
 from tests.harness.released.releases import COMMITS, check_out
-from tests.harness.tester.instructor.echo_course import echo_course
+from tests.harness.tester.instructor.echo_course import RULES, echo_course
 
 pytestmark = pytest.mark.slow
 
@@ -49,6 +49,14 @@ SCRIPTS = {
         {"late.csv": "name,days_late\nbo,2\n"},
         f"{GRADE} --submitted late.csv",
         GRADE.replace("class", "class/ann --only"),
+    ],
+    "grade other work beside the class's late list": [
+        {"7A/late.csv": "name,days_late\nbo,2\n"},
+        "grade class/ann --allow-unsandboxed --parts 7A --course course.toml --hidden-seed-file secret --out trial",
+    ],
+    "grade again with the default late list": [
+        {"7A/late.csv": "name,days_late\nbo,2\n", "course.toml": RULES.partition("[instructor]")[0]},
+        GRADE,
     ],
     "an own list, twice": [{"list.csv": own()}, UPLOAD, UPLOAD],
     "an own list in place, twice": [{"list.csv": own()}, IN_PLACE, IN_PLACE],
@@ -80,6 +88,9 @@ SCRIPTS = {
 
 INTENDED: dict[tuple[str, str], dict[str, object]] = {}
 """For a release and a script, what today's code gives instead after the script's last command."""
+
+BROKEN = {("0.9.0", "grade other work beside the class's late list")}
+"""The scripts whose last command a release refused by mistake. The other release says what is right."""
 
 
 def run(source: Path, folder: Path, command: str) -> dict[str, object]:
@@ -118,6 +129,7 @@ def results(tmp_path_factory):
                 found.append(run(source, folder, step))
             else:
                 for name, text in step.items():
+                    (folder / name).parent.mkdir(exist_ok=True)
                     (folder / name).write_text(text)
         return found
 
@@ -129,9 +141,12 @@ def results(tmp_path_factory):
 def test_a_script_differs_from_a_release_only_as_intended(results, script, release):
     (*old_steps, old), (*new_steps, new) = results(release, script), results("today", script)
     assert new_steps == old_steps
+    if (release, script) in BROKEN:
+        assert (old["exit code"], new["exit code"]) == (2, 0)
+        return
     differences = {name: new.get(name) for name in old | new if old.get(name) != new.get(name)}
     assert differences == INTENDED.get((release, script), {}), old
 
 
 def test_each_intended_difference_is_still_compared():
-    assert INTENDED.keys() <= {(release, script) for release in RELEASES for script in SCRIPTS}
+    assert INTENDED.keys() | BROKEN <= {(release, script) for release in RELEASES for script in SCRIPTS}

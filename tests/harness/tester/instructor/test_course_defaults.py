@@ -109,7 +109,7 @@ def test_a_path_that_is_needed_has_a_default(short, course, rest):
 
 
 @pytest.mark.parametrize("name", ["late.csv", "late.xlsx", "late.json", "Late.XLSX"])
-@pytest.mark.parametrize("paths", ["", "bo --out o --course course.toml"], ids=["short", "complete"])
+@pytest.mark.parametrize("paths", ["", "2A/submissions --out o --course course.toml"], ids=["short", "complete"])
 def test_the_list_of_late_work_is_found_in_any_format(name, paths):
     make_folder(Path(), {f"2A/{name}": b""})
     [request], _ = meaning(f"grade --seeds s {paths}", 'parts = ["2A"]')
@@ -130,7 +130,7 @@ def test_a_gradebook_is_found_as_a_workbook():
 @pytest.mark.parametrize(("parts", "said"), [("2A", "2A/late.xlsx is not read"), ("2A,2B", "2A/late.csv is ignored")])
 def test_a_list_of_late_work_that_is_not_used_is_named(parts, said):
     make_folder(Path(), {"2A/late.csv": b"", "2A/late.xlsx": b""})
-    result = run(f"grade bo --parts {parts} --out o --seeds s --course course.toml", "")
+    result = run(f"grade bo --parts {parts} --out grades --seeds s --course course.toml", "")
     assert isinstance(result.exception, Called)
     assert said in result.output
 

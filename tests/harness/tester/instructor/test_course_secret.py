@@ -10,7 +10,7 @@ from rich.console import Console
 
 from tester.course.rules.seeds import read_secret
 from tester.course.update.marker import MARKER, marker_of
-from tester.instructor.course_secret import create_secret
+from tester.instructor.course_secret import create_secret, keep_private
 from tests.harness.own_pytest import run_tester
 from tests.harness.tester.course.handed_in import make_folder
 
@@ -25,6 +25,7 @@ def folder(tmp_path, monkeypatch):
 def create(rules: str = "", lab: str = "lab") -> str:
     Path("course.toml").write_text(rules)
     printed = io.StringIO()
+    keep_private(Console(file=printed), Path("course.toml"))
     create_secret(Console(file=printed), Path("course.toml"), Path(lab))
     return printed.getvalue()
 

@@ -452,7 +452,7 @@ def test_without_a_sandbox_it_is_refused_unless_allowed(folder, students, monkey
 def test_the_help_teaches():
     text = " ".join(command_line("grade", "--help").output.replace("\\", "").split())
     assert "tester grade hand-ins/ --parts 2A,2B --hidden-seed-file secret --out grades" in text
-    assert "run the same command again to continue" in text
+    assert "run the command again, without --fresh, to continue" in text
     assert "tester check --parts 2A --hand-in hand-in.zip" in command_line("check", "--help").output
 
 

@@ -287,7 +287,7 @@ def test_ctrl_c_says_that_the_same_command_goes_on():
         process.send_signal(signal.SIGINT)
         _, said = process.communicate(timeout=30)
     assert process.returncode == 130
-    assert "stopped; the results are saved, and the same command continues from there" in said
+    assert "stopped; the results are saved, and the same command, without --fresh, continues from there" in said
 
 
 def test_a_run_has_its_time_however_busy_the_machine_is():
