@@ -1,35 +1,27 @@
-"""Searches the files that a course adds to a lab for solutions, answers and the secret, and lists these files.
-
-The search is by content, so neither a new name nor an archive hides anything. It cannot recognise a reworded answer,
-or the instructor's own notes.
-"""
+"""Finds the files that a course adds to a lab, stops those that have private text, and lists what students get."""
 
 from __future__ import annotations
 
-import html
 import json
-import re
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Collection, Mapping, Sequence
 from pathlib import Path
 
+from rich.console import Console
+
 from tester.base.course_parts import FILE as COURSE
-from tester.base.material import SKELETON, is_test_data
+from tester.base.material import SKELETON
+from tester.base.text import listed, some
+from tester.course.commands import say, warn
 from tester.course.update.marker import MARKER, read_marker
-from tester.instructor.course_secret import secret_text
 from tester.instructor.instructor_table import published_files
 from tester.instructor.release.file_texts import FileTexts
-from tester.instructor.release.own_parts import own_secret_lines
-from tester.instructor.release.page_checks import MOST_QUOTED
+from tester.instructor.release.folder_changes import FolderChanges
+from tester.instructor.release.private_texts import Passage, Private, PrivateTexts
 from tester.instructor.release.release_rules import Manifest
-from tester.instructor.release.tree_checks import leaks, secret_lines, stop_if_wrong
-from tester.parts import LAB_PACKAGES, LAB_PARTS, part_of
+from tester.instructor.release.tree_checks import stop_if_wrong
+from tester.parts import LAB_PACKAGES, PACKAGES
 
-__all__ = ["ANSWERS", "about_own_files", "check_own_files", "own_files", "without_published"]
-
-ANSWERS = "docs/teaching/answers"
-
-_PHRASE_WORDS = 12
-"""A text quotes an answer if it has this many of the answer's words in a row."""
+__all__ = ["check_own_files", "list_own_files", "own_files", "without_published"]
 
 
 def own_files(manifest: Manifest, tree: Mapping[str, bytes]) -> dict[str, bytes]:
@@ -52,106 +44,104 @@ def without_published(course: Path | None, tree: Mapping[str, bytes]) -> dict[st
 
 
 def check_own_files(manifest: Manifest, course: Path | None, files: Mapping[str, bytes]) -> None:
-    """Raises `UsageError` if one of `files` has the secret, or has a solution or an answer and is not published."""
+    """Raises `UsageError` if one of `files` has the secret, or has a solution, an answer or a secret test.
+
+    A file under `publish` may have all of these but the secret.
+    """
     if not files:
         return
-    texts_by_path = {path: FileTexts(path, content).text_by_name for path, content in files.items()}
-    if course is not None:
-        _check_for_secret(secret_text(course), texts_by_path.values())
-
-    raftlabs_lines = secret_lines(manifest)
-    courses_lines = own_secret_lines()
-    page_by_phrase = _answer_phrases(manifest)
+    private = PrivateTexts(manifest, course, files)
     published = published_files(course)
     errors_by_path = {}
-    for path in sorted(files.keys() - published):
-        texts = texts_by_path[path]
-        code_errors = _quoted_code(path, texts, raftlabs_lines, courses_lines)
-        if code_errors:
-            code_errors = leaks(raftlabs_lines | courses_lines, _page_as_written(course, path)) or code_errors
-        if errors := [*_quoted_answers(texts, page_by_phrase), *code_errors]:
-            errors_by_path[path] = errors
+    for path, content in sorted(files.items()):
+        passages = _certain_passages(private, path, content)
+        stop_if_wrong(
+            [passage.message for passage in passages if passage.kind is Private.SECRET],
+            "nothing was handed out, because these files contain your secret; remove it from them",
+        )
+        if passages and path not in published:
+            passages = _passages_as_written(private, course, path) or passages
+            errors_by_path[path] = [passage.message for passage in passages]
     paths = ", ".join(f'"{path}"' for path in sorted({*published, *errors_by_path}))
     stop_if_wrong(
         [error for errors in errors_by_path.values() for error in errors],
-        "nothing was handed out, because your files would reveal solution code or answers; remove the passages below, "
-        f"or, if students should have them, write `publish = [{paths}]` under [instructor] in "
+        "nothing was handed out, because your files would reveal solution code, answers or secret tests; remove the "
+        f"passages below, or, if students should have them, write `publish = [{paths}]` under [instructor] in "
         f"{course or 'the --course file'}",
     )
 
 
-def about_own_files(course: Path | None, files: Mapping[str, bytes]) -> Iterator[str]:
-    """Yields lines that list `files`, which have passed `check_own_files`, and say how far that check goes."""
-    if not files:
-        return
-    published = published_files(course)
-    yield "students get these files of yours; raftlab cannot recognise private notes, so read the list:"
-    for path, content in files.items():
-        if path in published:
-            yield f"  {path} (not checked, because it is listed under `publish`)"
-        elif not FileTexts(path, content).is_complete:
-            yield f"  {path} (not checked, because raftlab cannot read all of it as text)"
-        else:
-            yield f"  {path} (no copy of a solution or of raftlab's answers found)"
+def _certain_passages(private: PrivateTexts, path: str, content: bytes) -> list[Passage]:
+    passages = private.passages_in(path, FileTexts(path, content).text_by_name)
+    return [passage for passage in passages if not passage.kind.may_be_chance]
 
 
-def _check_for_secret(secret: str, texts_of_files: Iterable[Mapping[str, str]]) -> None:
-    names = [name for texts in texts_of_files for name, text in texts.items() if secret and secret in text]
-    stop_if_wrong(names, "nothing was handed out, because these files contain your secret; remove it from them")
-
-
-def _page_as_written(course: Path | None, path: str) -> dict[str, bytes]:
-    """Returns {path: the instructor's page}, whose line numbers differ from those in the lab, or {} if it has none."""
+def _passages_as_written(private: PrivateTexts, course: Path | None, path: str) -> list[Passage]:
+    """Searches the instructor's own copy of a page, whose line numbers differ from those in the lab."""
     if course is None or not path.endswith(".md") or not (course.parent / path).is_file():
-        return {}
-    return {path: (course.parent / path).read_bytes()}
+        return []
+    return _certain_passages(private, path, (course.parent / path).read_bytes())
 
 
-def _quoted_code(
-    path: str, texts: Mapping[str, str], raftlabs_lines: dict[str, str], courses_lines: dict[str, str]
-) -> list[str]:
-    contents = {name: text.encode() for name, text in texts.items()}
-    if _is_code_of_own_part(path):  # it may share a few lines with raftlab's solutions by chance
-        errors = leaks(raftlabs_lines, contents)
-        return errors if len(errors) > MOST_QUOTED else []
-    solution_lines = raftlabs_lines | courses_lines
-    plain_contents = {name: _without_markup(text).encode() for name, text in texts.items()}
-    return leaks(solution_lines, contents) or leaks(solution_lines, plain_contents)
+def list_own_files(
+    console: Console,
+    manifest: Manifest,
+    course: Path | None,
+    tree: Collection[str],
+    files: Mapping[str, bytes],
+    changes: FolderChanges,
+) -> None:
+    """Prints what students get besides raftlab's own files, and warns of private text in it.
+
+    Args:
+        tree: all paths in the course's lab.
+        files: the course's files that the command hands out. They have passed `check_own_files`.
+        changes: what somebody has edited in or added to the folder that students get.
+    """
+    warnings = []
+    if present_files := {**files, **changes.edited, **changes.added}:
+        private = PrivateTexts(manifest, course, tree)
+        published = published_files(course)
+        say(console, "students get these files of yours; raftlab cannot recognise private notes, so read the list:")
+        for path, content in sorted(present_files.items()):
+            texts = FileTexts(path, content)
+            passages = private.passages_in(path, texts.text_by_name)
+            remarks = [_what_was_found(passages, is_complete=texts.is_complete), *_origin(path, changes)]
+            if path in published:
+                remarks.append("listed under `publish`")
+                passages = [passage for passage in passages if passage.kind is Private.SECRET]
+            say(console, f"  {path} ({'; '.join(remarks)})")
+            warnings += [f"students get private text: {passage.message}" for passage in passages[:1]]
+    warn(console, *warnings, *_about_starter_code(changes))
+    if changes.unread:
+        say(console, f"students also get these, which were not searched: {some(changes.unread, 20)}")
 
 
-def _is_code_of_own_part(path: str) -> bool:
-    if not path.endswith(".py") or path.startswith("docs/") or is_test_data(path):
-        return False
-    return all(part_of(path) != part.name for part in LAB_PARTS)
+def _what_was_found(passages: Sequence[Passage], *, is_complete: bool) -> str:
+    if passages:
+        return f"contains {listed([*dict.fromkeys(passage.kind.value for passage in passages)])}"
+    if not is_complete:
+        return "not checked, because raftlab cannot read all of it as text"
+    return "no copy of private text found"
 
 
-def _quoted_answers(texts: Mapping[str, str], page_by_phrase: Mapping[str, str]) -> Iterator[str]:
-    for name, text in texts.items():
-        if phrase := next((phrase for phrase in _phrases(text) if phrase in page_by_phrase), None):
-            yield f"{name} contains an answer (from raftlab's {page_by_phrase[phrase]}): … {phrase} …"
+def _origin(path: str, changes: FolderChanges) -> list[str]:
+    if path in changes.edited:
+        return [f"edited in {changes.folder}"]
+    if path in changes.added:
+        return [f"added to {changes.folder}"]
+    return []
 
 
-def _answer_phrases(manifest: Manifest) -> dict[str, str]:
-    """Maps each phrase of the answers to its page. The questions, and all else that students read, are left out."""
-    page_by_phrase: dict[str, str] = {}
-    for page in manifest.places:
-        if page.startswith(f"{ANSWERS}/") and page != f"{ANSWERS}/index.md":
-            for answer in re.split(r"(?ms)^\*\*.*?\*\*$", manifest.text(page)):
-                page_by_phrase |= dict.fromkeys(_phrases(answer), page)
-    for page in manifest.of_kind("given"):
-        if page.endswith(".md"):
-            for phrase in _phrases(manifest.text(page)):
-                page_by_phrase.pop(phrase, None)
-    return page_by_phrase
-
-
-def _phrases(text: str) -> Iterator[str]:
-    words = re.findall(r"[a-z0-9]+", _without_markup(text).lower())
-    for end in range(_PHRASE_WORDS, len(words) + 1):
-        yield " ".join(words[end - _PHRASE_WORDS : end])
-
-
-def _without_markup(text: str) -> str:
-    """Removes the tags of a web page or a Word document, and the escapes in the strings of a notebook."""
-    untagged = html.unescape(re.sub(r"</?[a-zA-Z][^<>]*>", "", text))
-    return untagged.replace("\\n", " ").replace('\\"', '"')
+def _about_starter_code(changes: FolderChanges) -> list[str]:
+    """Warns of all code in the students' packages, because the search knows only some of the possible solutions."""
+    changed_paths = sorted({*changes.edited, *changes.added})
+    # A copy counts too, such as kept-edits/…/raft/raft.py or raft/raft.py.orig.
+    code_paths = [path for path in changed_paths if ".py" in Path(path).suffixes and {*Path(path).parts} & {*PACKAGES}]
+    if not code_paths:
+        return []
+    return [
+        f"{changes.folder} may contain a solution, because this is not the starter code: {some(code_paths, 20)}; "
+        "before you give the folder to a class, delete these files and run `tester update --restore` on it, or "
+        "release the lab into a new folder"
+    ]

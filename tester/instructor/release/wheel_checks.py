@@ -23,7 +23,7 @@ from tester.instructor.release.secret_tests import secret_tests_left
 from tester.instructor.release.tree_checks import leaks, secret_lines, stop_if_wrong
 from tester.parts import LAB_PACKAGES, LAB_PARTS, course_folder, part_of
 
-__all__ = ["check_wheel"]
+__all__ = ["check_wheel", "edited_files"]
 
 
 def check_wheel(manifest: Manifest, wheel: Wheel, course: Path | None = None) -> None:
@@ -36,7 +36,7 @@ def check_wheel(manifest: Manifest, wheel: Wheel, course: Path | None = None) ->
     files = wheel.files
     marker = read_marker(files[MARKER])
     assert marker is not None
-    edited = _edited_files(files, marker)
+    edited = edited_files(files)
     own = _files_of_own_parts(files, marker)
     if own and edited and course_folder() is None:
         raise UsageError(
@@ -53,12 +53,15 @@ def check_wheel(manifest: Manifest, wheel: Wheel, course: Path | None = None) ->
     stop_if_wrong(
         wrong,
         "no wheel was made, because the lab contains code that students must not see; delete the code that is listed "
-        "below, or run `tester update`",
+        "below, or release the lab into a new folder",
     )
     check_own_files(manifest, course, own_files(manifest, files) | edited)
 
 
-def _edited_files(files: Mapping[str, bytes], marker: Marker) -> dict[str, bytes]:
+def edited_files(files: Mapping[str, bytes]) -> dict[str, bytes]:
+    """Returns those of a lab's `files` that differ from what its marker has recorded."""
+    marker = read_marker(files[MARKER])
+    assert marker is not None
     released = marker.files
     return {file: files[file] for file in released if file in files and digest_of(files[file]) != released[file]}
 

@@ -44,7 +44,7 @@ runs = 1
 late.percent_per_day = 10
 part.7A = {title = "an echo", packages = ["echo"], due = 2030-10-01T23:59:00Z}
 '''
-COMMENTS = "\n\n<!-- HUSH [a](7a-exam.pdf) -->\n\n% HUSH\n\n[//]: # (HUSH)\n\n[HUSH]: 2a_rubric.csv\n"
+COMMENTS = "\n\n<!-- HUSH [a](7a-exam.pdf) -->\n\n[//]: # (HUSH)\n\n[HUSH]: 2a_rubric.csv\n"
 SECRET_TEST = """
 
 # HUSH
@@ -192,9 +192,102 @@ def test_an_instructor_can_publish_answers_and_solutions(course):
     make_folder(Path(), files | {"course.toml": f"{RULES}instructor.publish = {[*files]}".encode()})
 
     for line in ("release --wheel wheels", "handouts --no-pdf", "update lab --course course.toml"):
-        assert "2a-answers.md (not checked" in succeed(line)
+        assert "2a-answers.md (contains raftlab's answers and solution code" in succeed(line)
     assert Path("lab/echo/consensus.py").read_bytes() == RAFT
     assert "Answers for part 2A" in Path("handouts/2a-answers.html").read_text(encoding="utf-8")
+
+
+def remarks_in(printed: str) -> dict[str, str]:
+    return dict(re.findall(r"^  (\S+) \((.*)\)$", printed, re.MULTILINE))
+
+
+@pytest.mark.slow
+def test_an_update_names_what_was_left_in_the_lab(course):
+    succeed("release")
+    assert "may contain a solution" not in succeed("update lab --course course.toml")
+    left = {
+        "raft/raft.py": b"class Raft:\n    'a solution that raftlab does not know'\n",
+        "echo/__init__.py": Path("echo/__init__.py").read_bytes(),
+        "docs/handouts/7a.md": ANSWERS,
+        "backup/.old.zip": zipped({"a": RAFT, "b": Path("secret").read_bytes()}),
+        "notes.txt": b"ask Bo",
+        "env/pyvenv.cfg": b"",
+    }
+    make_folder(Path("lab"), left)
+    Path("docs/handouts/7a.md").write_text("# Echo\n")  # so the update moves the edited page to kept-edits
+
+    printed = succeed("update lab --course course.toml")
+
+    [kept_page] = Path("lab").glob("kept-edits/*/docs/handouts/7a.md")
+    assert remarks_in(printed).items() >= {
+        ("raft/raft.py", "no copy of private text found; edited in lab"),
+        ("echo/__init__.py", "contains solution code; edited in lab"),
+        (kept_page.relative_to("lab").as_posix(), "contains raftlab's answers; added to lab"),
+        ("backup/.old.zip", "contains your secret and solution code; added to lab"),
+        ("notes.txt", "no copy of private text found; added to lab"),
+    }
+    assert re.search("may contain a solution.*echo/__init__.py, raft/raft.py", printed)
+    assert "not searched: env" in printed
+    assert Path("lab/raft/raft.py").read_bytes() == left["raft/raft.py"]
+
+
+@pytest.mark.exhaustive
+@pytest.mark.parametrize(
+    ("first", "again", "file"),
+    [
+        ("release", "release --force", "lab/more.txt"),
+        ("release", "update lab --course course.toml --dry-run", "lab/more.txt"),
+        ("handouts --no-pdf", "handouts --no-pdf", "handouts/more.txt"),
+    ],
+)
+def test_each_command_looks_at_the_folder_that_students_get(course, first, again, file):
+    assert "more.txt" not in succeed(first)
+    Path(file).write_bytes(ANSWERS)
+    assert "private text: more.txt contains an answer" in succeed(again)
+
+
+@pytest.mark.exhaustive
+def test_the_wheel_of_a_lab_with_an_unknown_solution_gets_a_warning(course):
+    succeed("release")
+    Path("lab/raft/raft.py").write_text("class Raft:\n    pass\n")
+    assert "may contain a solution" in succeed("release --wheel wheels")
+
+
+@pytest.mark.slow
+def test_an_archive_with_a_secret_test_is_handed_out_only_on_purpose(course):
+    archive = zipped({"echo.py": Path("tests/labs/test_7a_echo.py").read_bytes()})
+    make_folder(Path("docs"), {"tests.zip": archive, "handouts/7a-more.md": b"[tests](../tests.zip)"})
+
+    code, printed = run_tester("release")
+    assert (code, "contains the secret test test_more" in printed) == (2, True)
+
+    Path("course.toml").write_text(f"{RULES}instructor.publish = ['docs/tests.zip']")
+    assert "contains a secret test" in remarks_in(succeed("release"))["docs/tests.zip"]
+
+
+@pytest.mark.slow
+def test_a_copy_of_a_file_that_stays_back_is_named(course):
+    originals = ("tests/labs/more.json", "docs/handouts/2a_rubric.md", "grades/class.csv", "course.toml")
+    make_folder(Path(), {path: f"what only {path}\nis meant to have".encode() for path in originals[:-1]})
+    copies = {f"{number}.zip": zipped({"a": Path(path).read_bytes()}) for number, path in enumerate(originals)}
+    links = "".join(f"[a](../{name})\n" for name in copies)
+    quotation = SECRET_TEST.splitlines()[-1]
+    make_folder(Path("docs"), copies | {"handouts/7a-more.md": f"{links}\n{quotation}\n".encode()})
+
+    printed = succeed("release")
+
+    for number, path in enumerate(originals):
+        assert f"docs/{number}.zip contains a copy of your private file {path}" in printed
+    assert "7a-more.md contains a line of a secret test" in printed
+
+
+@pytest.mark.slow
+def test_a_page_that_stays_back_for_its_spelling_is_named_with_the_right_one(course):
+    make_folder(Path("docs/handouts"), {"2B-notes.md": b"# Notes", "2b_tips.md": b"# Tips", "7a-x.md": b"% why"})
+    printed = succeed("release")
+    assert re.findall(r"call it docs/handouts/(\S+)", printed) == ["2b-notes.md", "2a-rubric.md", "2b-tips.md"]
+    assert "`% why` in docs/handouts/7a-x.md" in printed
+    assert not Path("lab/docs/handouts/2B-notes.md").exists()
 
 
 def test_the_secret_is_recognised_in_an_archive(course):
