@@ -10,6 +10,6 @@ transport.py      Sender: the interface through which Raft sends requests
 entry_kinds.py    log entries that hold no operations of clients
 memory_log.py     the log in memory, which tracks the entries that are not on the disk yet
 log_store.py      the disk: one fsync for many changes; snapshot files
-watched_files.py  tracks file system calls under way, and detects a moved or deleted directory
+watched_files.py  tracks file system calls under way, and detects a lost directory or log
 events.py         Listener: the events that a node reports to its observers
 """

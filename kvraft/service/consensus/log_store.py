@@ -181,7 +181,7 @@ class LogStore(Contents):
         least_records: the log is known to have had this many records. A shorter log has lost data.
         calls: tracks the store's file system calls while they are under way.
 
-    While the directory or the log is moved or deleted, saves wait; see `WatchedFiles`.
+    While the directory or the log is lost, saves wait; see `WatchedFiles`.
 
     The attributes of `Contents` keep the values found at opening. Only `snapshot` is updated by later saves.
 
@@ -275,7 +275,7 @@ class LogStore(Contents):
         """Schedules a check on the writer thread that the disk and the directory still work.
 
         If nothing was saved since the last probe, the check writes and syncs the log. If the current snapshot's file is
-        gone, `on_missing` is called on the store's thread.
+        gone or has the wrong size, `on_missing` is called on the store's thread.
         """
         if not self._is_probing:
             is_idle, self._probed_saves = self._probed_saves == self._saves, self._saves
@@ -364,13 +364,14 @@ class LogStore(Contents):
                     changes, self._changes = self._changes, []
                     ref, self._new_ref = self._new_ref, None
                     begins_log, self._begins_log = self._begins_log, False
-                self._files.wait_for_log(self._log.size)  # after the saves were taken, so none is newer than this check
+                self._files.wait_for_log(self._log.size)
                 for chore in chores:
                     chore()
                 if not saves:
                     continue
                 began = time.monotonic()
                 size = self._commit(changes, ref, begins_log)
+                self._files.wait_for_log(self._log.size)  # the log may have been lost during the write or the fsync
                 self._deliver(lambda saves=saves: _acknowledge(saves))  # type: ignore[misc]
                 if self._on_commit is not None:
                     handed = [save.handed_at for save in saves]
@@ -382,7 +383,7 @@ class LogStore(Contents):
             self.records = self._log.records
         except BaseException as error:
             self._failed = True
-            cause = error if isinstance(error, OSError) else OSError(errno.EIO, f"{type(error).__name__}: {error}")
+            cause = error if isinstance(error, OSError) else OSError(f"{type(error).__name__}: {error}")
             self._deliver(lambda: self._on_failure(cause))
         finally:
             self._release()
@@ -392,9 +393,16 @@ class LogStore(Contents):
             self._log.confirm()  # an fsync with nothing to write need not reach the disk
             self._log.fsync()
         snapshot = self.snapshot
-        if snapshot is not None and snapshot_name(snapshot.ref.number) not in self._files.list():
-            self._deliver(lambda: on_missing(snapshot, wal.corruption(snapshot.path, 0, "it is missing")))
+        if snapshot is not None and self._is_lost(snapshot):
+            error = wal.corruption(snapshot.path, 0, "it is missing, or its size has changed")
+            self._deliver(lambda: on_missing(snapshot, error))
         self._is_probing = False
+
+    def _is_lost(self, snapshot: SnapshotFile) -> bool:
+        try:
+            return self._files.in_folder("a check of the snapshot", os.path.getsize, snapshot.path) != len(snapshot)
+        except OSError as error:  # any other error says nothing about the file, and the next probe tries again
+            return isinstance(error, FileNotFoundError)
 
     def _commit(self, changes: list[Change], ref: wal.SnapshotRef | None, begins_log: bool) -> int:
         """Makes `changes` durable. Returns the number of bytes written."""

@@ -1,19 +1,20 @@
-"""Tracks the log's pending file system calls, and detects that the log or its directory was moved or deleted.
+"""Tracks the log's pending file system calls, and detects that the log or its directory is lost.
 
-An open file accepts writes and fsyncs after it has been deleted, but a restart would not find the data. So a thread
-waits here while the directory or the log is missing from its path, or has been replaced. The thread goes on if the
-original is put back.
+An open file accepts writes and fsyncs after it has been deleted or overwritten, but a restart would not find the data.
+So a thread waits here while the directory or the log is missing from its path, has been replaced, or lacks what was
+written to it. The thread goes on if the original is put back.
 """
 
 from __future__ import annotations
 
 import asyncio
+import contextlib
 import errno
 import os
 import threading
-from collections.abc import AsyncIterator, Callable, Iterable
+from collections.abc import AsyncIterator, Callable, Iterable, Iterator
 from dataclasses import dataclass
-from typing import Any, TypeVar
+from typing import Any, NamedTuple, TypeVar
 
 from labrpc.storage.files import Files, OpenFile, RealFiles
 
@@ -26,12 +27,15 @@ RETRY_SECONDS = 0.2
 
 _LOG = "log"
 
+_TAIL_BYTES = 4096
+"""A check of the log reads its last write, and this many bytes before that write."""
+
 
 @dataclass(eq=False, slots=True)
 class Call:
     """A pending file system call, described by `text`.
 
-    If `is_loss` is true, the thread is instead waiting for a moved or deleted file to come back.
+    If `is_loss` is true, the thread is instead waiting for a lost file to come back.
     """
 
     text: str
@@ -69,6 +73,13 @@ class DiskCalls:
             yield piece
 
 
+class _Problem(NamedTuple):
+    """Why a thread must wait. Unless `is_loss` is true, the check itself has failed, and the file may be intact."""
+
+    text: str
+    is_loss: bool = True
+
+
 class WatchedFiles:
     """Wraps `files`, and tracks each call in `calls`. A lost directory is detected only if `files` is a `RealFiles`."""
 
@@ -78,9 +89,10 @@ class WatchedFiles:
         self._has_given_up = threading.Event()
         # The stat results of the opened directory and log. Both are kept open, so no other file gets their inodes.
         self._opened = {self._folder: self._stat(self._folder)} if isinstance(files, RealFiles) else {}
+        self._open_log: _WatchedLog | None = None
 
     def wait_for_log(self, size: int) -> None:
-        """Blocks while the open log file is missing from its path, has been emptied, or is shorter than `size` bytes.
+        """Blocks while the open log file is missing from its path, or has lost a part of its first `size` bytes.
 
         Raises:
             OSError: the file is lost, and `give_up` has been called.
@@ -98,7 +110,7 @@ class WatchedFiles:
             try:
                 return self._calls.run(text, function, *arguments)
             except FileNotFoundError:
-                if not self._loss(self._folder):
+                if not self._problem(self._folder):
                     raise
 
     def give_up(self) -> None:
@@ -106,32 +118,29 @@ class WatchedFiles:
         self._has_given_up.set()
 
     def _wait_for(self, path: str, size: int = 0) -> None:
-        if loss := self._loss(path, size):
-            self._calls.run(loss, self._poll, path, size, is_loss=True)
+        while problem := self._problem(path, size):
+            self._calls.run(problem.text, self._poll, problem, path, size, is_loss=problem.is_loss)
 
-    def _poll(self, path: str, size: int) -> None:
-        while loss := self._loss(path, size):
+    def _poll(self, problem: _Problem, path: str, size: int) -> None:
+        while self._problem(path, size) == problem:
             if self._has_given_up.wait(RETRY_SECONDS):
-                raise OSError(errno.ENOENT, loss)
+                raise OSError(errno.ENOENT, problem.text)
 
-    def _loss(self, path: str, size: int = 0) -> str:
-        """Describes how the file that was opened at `path` was lost. Returns "" if it is still there."""
+    def _problem(self, path: str, size: int = 0) -> _Problem | None:
+        """Checks the file that was opened at `path`. Returns None if it is still there. `size` is given for the log."""
         if (opened := self._opened.get(path)) is None:
-            return ""
+            return None
         try:
             found = self._stat(path)
-            is_truncated = size > 0 and (found.st_size < size or self._has_lost_its_header(path))
-        except FileNotFoundError:
-            return f"{path} was deleted or moved"
+            if (found.st_dev, found.st_ino) != (opened.st_dev, opened.st_ino):
+                return _Problem(f"{path} was replaced")
+            if size and self._open_log is not None and not self._open_log.has_its_ends(size):
+                return _Problem(f"{path} was truncated or overwritten")
+        except (FileNotFoundError, NotADirectoryError):
+            return _Problem(f"{path} was deleted or moved")
         except OSError as error:
-            return f"{path} cannot be reached ({error.strerror})"
-        if (found.st_dev, found.st_ino) != (opened.st_dev, opened.st_ino):
-            return f"{path} was replaced"
-        return f"{path} was truncated" if is_truncated else ""
-
-    def _has_lost_its_header(self, log: str) -> bool:
-        """A write to an emptied log gives the file its old size again, but leaves zeros where the header was."""
-        return self._calls.run("a check of the log", _first_byte, log) == b"\0"
+            return _Problem(f"repeating a failed check of {path} ({error.strerror})", is_loss=False)
+        return None
 
     def _stat(self, path: str) -> os.stat_result:
         return self._calls.run("a check of the directory", os.stat, path)
@@ -152,37 +161,93 @@ class WatchedFiles:
 
     def create(self, name: str) -> OpenFile:
         file = self.in_folder(f"creating {name}", self._files.create, name)
-        return _WatchedFile(file, name.removesuffix(".tmp"), self._calls)
+        final_name, path = name.removesuffix(".tmp"), self.path(name)
+        if final_name != _LOG or not self._opened:
+            return _WatchedFile(file, self.path(final_name), self._calls)
+        try:
+            self._opened[self._log] = self.in_folder(f"opening {name}", os.stat, path)
+            reader = self.in_folder(f"opening {name}", os.open, path, os.O_RDONLY)
+        except OSError:
+            file.close()
+            raise
+        self._open_log = _WatchedLog(file, self._log, self._calls, reader)
+        return self._open_log
 
     def rename(self, old: str, new: str) -> None:
-        if new == _LOG and self._opened:
-            self._opened[self._log] = self.in_folder(f"renaming {old}", os.stat, self.path(old))
         self.in_folder(f"renaming {old}", self._files.rename, old, new)
 
     def unlink(self, name: str) -> None:
         self.in_folder(f"removing {name}", self._files.unlink, name)
 
     def fsync_directory(self) -> None:
-        self._calls.run("an fsync of the directory", self._files.fsync_directory)
+        with _naming(self._folder):
+            self._calls.run("an fsync of the directory", self._files.fsync_directory)
 
     def close(self) -> None:
         self._calls.run("closing the directory", self._files.close)
 
 
-def _first_byte(path: str) -> bytes:
-    with open(path, "rb", buffering=0) as file:
-        return file.read(1)
+@contextlib.contextmanager
+def _naming(path: str) -> Iterator[None]:
+    """Adds `path` to an OSError in the block, because the error of a call on a descriptor names no file."""
+    try:
+        yield
+    except OSError as error:
+        error.filename = path
+        raise
 
 
 class _WatchedFile:
-    def __init__(self, file: OpenFile, name: str, calls: DiskCalls) -> None:
-        self._file, self._name, self._calls = file, name, calls
+    def __init__(self, file: OpenFile, path: str, calls: DiskCalls) -> None:
+        self._file, self._path, self._calls = file, path, calls
+        self._name = os.path.basename(path)
 
     def write(self, offset: int, *parts: bytes) -> None:
-        self._calls.run(f"a write to {self._name}", self._file.write, offset, *parts)
+        with _naming(self._path):
+            self._calls.run(f"a write to {self._name}", self._file.write, offset, *parts)
 
     def fsync(self) -> None:
-        self._calls.run(f"an fsync of {self._name}", self._file.fsync)
+        with _naming(self._path):
+            self._calls.run(f"an fsync of {self._name}", self._file.fsync)
 
     def close(self) -> None:
         self._calls.run(f"closing {self._name}", self._file.close)
+
+
+class _WatchedLog(_WatchedFile):
+    """The open log, which remembers what it has written to both ends of the file.
+
+    The file's size proves nothing: after `echo > log` or `cp older log`, the next write restores it, and leaves a hole
+    before the written bytes. `reader` is a descriptor of the file, which stays open so that a check needs no new one.
+    """
+
+    def __init__(self, file: OpenFile, path: str, calls: DiskCalls, reader: int) -> None:
+        super().__init__(file, path, calls)
+        self._reader = reader
+        self._header = self._tail = b""
+        self._tail_offset = 0
+
+    def write(self, offset: int, *parts: bytes) -> None:
+        super().write(offset, *parts)
+        if offset == 0:  # a whole new log, which is too long to keep
+            self._header, self._tail = parts[0], parts[-1][-_TAIL_BYTES:]
+        else:
+            preceding_bytes = self._tail_up_to(offset)[-_TAIL_BYTES:]
+            self._tail = b"".join([preceding_bytes, *parts])
+        self._tail_offset = offset + sum(map(len, parts)) - len(self._tail)
+
+    def has_its_ends(self, size: int) -> bool:
+        """Whether the first `size` bytes of the file begin and end as they were written. Raises: OSError."""
+        return self._contains(0, self._header) and self._contains(self._tail_offset, self._tail_up_to(size))
+
+    def _tail_up_to(self, end: int) -> bytes:
+        return self._tail[: end - self._tail_offset]
+
+    def _contains(self, offset: int, expected: bytes) -> bool:
+        return self._calls.run("a check of the log", os.pread, self._reader, len(expected), offset) == expected
+
+    def close(self) -> None:
+        try:
+            super().close()
+        finally:
+            self._calls.run(f"closing {self._name}", os.close, self._reader)

@@ -11,7 +11,7 @@ reads.py               answers gets without a log entry
 snapshots.py           takes, receives and installs snapshots
 service_store.py       the lab's store, with watchers and snapshots in pieces
 health.py              checks that writes become durable, and reacts if they do not
-full_disk.py           the message for a full disk
+disk_errors.py         the messages for a full or failing disk
 table.py               the store's keys in order, with point-in-time views
 settings.py            how a node is configured
 identity.py            the file that records which node owns a data directory

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import errno
+import os
 import threading
 from collections.abc import Iterator
 from pathlib import Path
@@ -12,7 +13,9 @@ import pytest
 
 from kvraft.service.consensus.log_store import Change, LogStore
 from kvraft.service.consensus.memory_log import RecordedLog
+from kvraft.service.consensus.watched_files import DiskCalls
 from labrpc.errors import UsageError
+from labrpc.storage.files import RealFile
 from labrpc.storage.wal import DiskCorruption, recover, recover_all
 from labrpc.wire.codec import CodecError
 from raft.messages import LogEntry
@@ -202,6 +205,66 @@ def test_after_a_failed_save_nothing_is_acknowledged(tmp_path):
     assert opened.failures[0].errno == errno.ENOSPC
     real.close()
     assert reopened(tmp_path) == (1, 0, 0, 0, [(1, b"a")])
+
+
+OVERWRITES = {
+    "emptied": lambda log, older: b"",
+    "echo": lambda log, older: b"\n",
+    "an older copy": lambda log, older: older,
+    "an older copy of equal length": lambda log, older: older.ljust(len(log), b"\0"),
+    "half of it": lambda log, older: log[: len(log) // 2],
+    "without its end": lambda log, older: log[:-50],
+    "another header": lambda log, older: log[:12] + bytes(16) + log[28:],
+}
+
+
+@pytest.mark.parametrize("overwrite", OVERWRITES)
+@pytest.mark.parametrize("moment", ["write", "fsync"])
+def test_a_save_is_not_acknowledged_if_the_log_is_overwritten_meanwhile(tmp_path, monkeypatch, moment, overwrite):
+    log, calls = tmp_path / "log", DiskCalls()
+    opened = Opened(tmp_path, calls=calls)
+    older = log.read_bytes()
+    opened.save(1, 0, 0, 0, 1, [(1, b"a" * 10_000)])
+    is_idle = threading.Event()
+    opened.store.write_first("nothing", is_idle.set)
+    eventually(is_idle.is_set)
+    original = getattr(RealFile, moment)
+
+    def overwrite_first(*arguments: Any) -> None:
+        monkeypatch.setattr(RealFile, moment, original)
+        log.write_bytes(OVERWRITES[overwrite](log.read_bytes(), older))
+        original(*arguments)
+
+    monkeypatch.setattr(RealFile, moment, overwrite_first)
+    save = opened.store.save(Change(1, 0, 0, 0, 2, [(1, b"b" * 10_000)]), None)
+    eventually(lambda: save.done() or any(call.is_loss for call in calls.under_way()))
+    opened.store.close()
+
+    assert not save.done()
+    assert str(log) in str(opened.failures[0])
+
+
+@pytest.mark.parametrize("function", ["stat", "pread"])
+def test_a_check_that_fails_for_a_while_is_no_loss(tmp_path, monkeypatch, function):
+    losses = []
+    calls = DiskCalls(lambda: losses.append("lost"))
+    opened = Opened(tmp_path, calls=calls)
+    original = getattr(os, function)
+
+    def fail_for_the_writer(*arguments: Any, **options: Any) -> Any:
+        if threading.current_thread() is opened.store._writer:
+            raise OSError(errno.ENOMEM, "no memory")
+        return original(*arguments, **options)
+
+    with monkeypatch.context() as patch:
+        patch.setattr(os, function, fail_for_the_writer)
+        save = opened.store.save(Change(1, 0, 0, 0, 1, [(1, b"a")]), None)
+        eventually(lambda: any("no memory" in call.text for call in calls.under_way()))
+        assert not save.done()
+    eventually(save.done)
+    opened.store.close()
+
+    assert losses == opened.failures == []
 
 
 def test_saves_that_come_together_cost_one_fsync(tmp_path):

@@ -10,7 +10,7 @@ import pytest
 
 from kvraft.rpc import Err
 from kvraft.service import Settings
-from kvraft.service.node.full_disk import explain_if_full
+from kvraft.service.node.disk_errors import explain_disk_error
 from labrpc.errors import UsageError
 from labrpc.storage import files
 from labrpc.storage.files import RealFile, RealFiles, replace_durably
@@ -50,14 +50,14 @@ def test_the_amounts_follow_the_sizes_of_the_log_and_the_snapshot(tmp_path, numb
         with open(settings.log_folder / name, "wb") as file:
             file.truncate(mebibytes << 20)
 
-    error = explain_if_full(OSError(number, "full"), settings)
+    error = explain_disk_error(OSError(number, "full"), settings)
 
     assert error.errno == number
     assert str(error).startswith(
         f"cannot write to {tmp_path}: {os.strerror(number)}; a restart needs 6 MiB of free space to copy the log, "
         f"and the next snapshot needs about 25 MiB more"
     )
-    assert explain_if_full(other := OSError(errno.EIO, "broken"), settings) is other
+    assert explain_disk_error(other := OSError(errno.ETIMEDOUT, "hung"), settings) is other
 
 
 def test_a_start_on_a_full_disk_leaves_no_temporary_file_and_loses_nothing(local):
