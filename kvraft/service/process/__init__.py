@@ -6,6 +6,7 @@ options.py              the options that the commands share
 joining.py              how a node that was added finds its cluster
 temporary_folder.py     a folder that is removed even after SIGKILL
 serve.py                runs one node
+queued_stderr.py        keeps a blocked standard error from stopping a node
 garbage_collection.py   keeps the garbage collector from scanning the store
 cluster.py              runs all nodes of a cluster on this machine
 survey.py               asks the nodes for their state: the members, the leader, any problem

@@ -26,7 +26,7 @@ from kvraft.service.process.exits import DONE, NOT_DONE
 from kvraft.service.process.exits import one_line_errors as _errors
 from kvraft.service.process.joining import join as ask_to_join
 from kvraft.service.process.options import Access, AsJson, Nodes, Timeout, parse_election, with_access
-from kvraft.service.process.serve import log_to_stderr, serve_as_process
+from kvraft.service.process.serve import connections_that_fit, log_to_stderr, serve_as_process
 from kvraft.service.process.signals import end_with_stdin
 from kvraft.service.process.survey import Survey, named
 from labrpc.errors import UsageError
@@ -251,7 +251,7 @@ def serve(
                 max_message,
                 max_operations,
                 max_clients,
-                max_connections,
+                connections_that_fit(max_connections, ports=2 if client_listen else 1),
                 max_idle,
                 waiting_bytes=max_waiting,
             ),

@@ -16,6 +16,7 @@ import asyncio
 import contextlib
 import logging
 import os
+import resource
 import signal
 import threading
 from collections.abc import Callable, Iterator
@@ -30,15 +31,21 @@ from kvraft.service.node.settings import Settings
 from kvraft.service.node.stopped_node import runs_already
 from kvraft.service.process.event_loop import run
 from kvraft.service.process.garbage_collection import exempt_from_collection
+from kvraft.service.process.queued_stderr import drain_stderr, queue_stderr
 from labrpc.errors import UsageError
 from labrpc.storage.files import Files, RealFiles
 
-__all__ = ["log_to_stderr", "serve", "serve_as_process"]
+__all__ = ["connections_that_fit", "log_to_stderr", "serve", "serve_as_process"]
 
 log = logging.getLogger("kvraft")
 
+OWN_DESCRIPTORS = 64
+"""The descriptors that a node keeps for its files, its event loop, scrapes and its own connections to peers."""
+
 
 def log_to_stderr(*, verbose: bool = False) -> None:
+    """Sends log messages to standard error, and keeps any write to `sys.stderr` from blocking this process."""
+    queue_stderr()
     logging.basicConfig(
         level=logging.DEBUG if verbose else logging.INFO,
         format="%(asctime)s.%(msecs)03d %(levelname)s %(message)s",
@@ -46,6 +53,21 @@ def log_to_stderr(*, verbose: bool = False) -> None:
     )
     if not verbose:
         logging.getLogger("asyncio").setLevel(logging.WARNING)
+
+
+def connections_that_fit(wanted: int, *, ports: int) -> int:
+    """Returns how many connections each port may accept, so that they cannot use up the process's descriptors."""
+    limit = resource.getrlimit(resource.RLIMIT_NOFILE)[0]
+    needed = wanted * ports + OWN_DESCRIPTORS
+    if limit == resource.RLIM_INFINITY or limit >= needed:
+        return wanted
+    allowed = max(limit - OWN_DESCRIPTORS, limit // 4) // ports
+    log.warning(
+        "--max-connections is lowered from %d to %d, because this process may open only %d files; "
+        "raise that limit (ulimit -n) to %d",
+        *(wanted, allowed, limit, needed),
+    )
+    return allowed
 
 
 def serve_as_process(settings: Settings) -> int:
@@ -56,6 +78,7 @@ def serve_as_process(settings: Settings) -> int:
 
     def leave() -> None:
         log.error("node %d ends without waiting for its disk", settings.id)
+        drain_stderr()
         os._exit(1)
 
     last_resort = threading.Timer(min(settings.timing.disk_timeout, threading.TIMEOUT_MAX), leave)

@@ -1,0 +1,127 @@
+"""A node serves and exits although its standard error is blocked, or its clients want all of its descriptors."""
+
+from __future__ import annotations
+
+import contextlib
+import os
+import socket
+import subprocess
+import sys
+from collections.abc import Iterator
+
+import pytest
+
+from kvraft.rpc import Err
+from kvraft.service import Client
+from kvraft.service.process.queued_stderr import MOST_MESSAGES
+from tests.harness.kvraft.conftest import environment
+from tests.harness.waiting import eventually
+
+PATIENCE = 60
+
+SIGTERM_DURING_A_HUNG_FSYNC = """
+import os, signal, time
+def fsync(handle):
+    os.kill(os.getpid(), signal.SIGTERM)
+    time.sleep(600)
+os.fsync = fsync
+"""
+
+
+@pytest.fixture
+def full_pipe() -> Iterator[tuple[int, int]]:
+    """The reading and the writing end of a pipe that is filled with newlines."""
+    reader, writer = os.pipe()
+    os.set_blocking(writer, False)
+    with contextlib.suppress(BlockingIOError):
+        while True:
+            os.write(writer, b"\n")
+    os.set_blocking(writer, True)
+    yield reader, writer
+    os.close(reader)
+    os.close(writer)
+
+
+@pytest.fixture
+def start(tmp_path, unused_address, patient_clients):
+    """A function that runs `prelude` and then a single node. It returns the process, a client and the address."""
+    with contextlib.ExitStack() as stack:
+
+        def start_node(*options, prelude="", stderr):
+            address = unused_address()
+            command = [sys.executable, "-c", f"{prelude}\nfrom kvraft.cli import main\nmain()", "serve", "--id", "0"]
+            command += ["--peers", address, "--data", str(tmp_path / "data"), *options]
+            process = stack.enter_context(subprocess.Popen(command, stderr=stderr, env=environment()))
+            stack.callback(process.kill)
+            return process, stack.enter_context(Client([address], timeout=PATIENCE)), address
+
+        yield start_node
+
+
+def test_a_node_with_a_blocked_stderr_serves_and_obeys_sigterm(start, full_pipe):
+    process, client, _ = start("--verbose", stderr=full_pipe[1])
+
+    assert client.put("k", "v", 0) is Err.OK
+    process.terminate()
+
+    assert process.wait(PATIENCE) == 0
+
+
+@pytest.mark.parametrize(
+    ("options", "prelude", "code"),
+    [
+        (["--election", "1"], "", 2),
+        (["--disk-timeout", "0.3"], SIGTERM_DURING_A_HUNG_FSYNC, 1),
+        ([], "from kvraft.service.process import commands; commands.serve_as_process = None", 1),
+    ],
+    ids=["a wrong setting", "a hung disk", "a traceback"],
+)
+def test_a_node_with_a_blocked_stderr_exits_when_it_fails(start, full_pipe, options, prelude, code):
+    process, _, _ = start(*options, prelude=prelude, stderr=full_pipe[1])
+
+    assert process.wait(PATIENCE) == code
+
+
+FLOOD = """
+import sys
+from kvraft.service.process.queued_stderr import MOST_MESSAGES, queue_stderr
+queue_stderr()
+for number in range(2 * MOST_MESSAGES):
+    print(number, file=sys.stderr)
+print("all are sent", flush=True)
+sys.stdin.read()
+"""
+
+
+def test_messages_wait_in_order_and_those_that_do_not_fit_are_counted(full_pipe):
+    reader, writer = full_pipe
+    pipes = {"stdin": subprocess.PIPE, "stdout": subprocess.PIPE, "stderr": writer}
+    with subprocess.Popen([sys.executable, "-c", FLOOD], env=environment(), **pipes) as process:
+        process.stdout.readline()
+        with open(reader, closefd=False) as stream:
+            lines = (line for line in stream if line.strip())
+            first, notice = next(lines), next(lines)
+            dropped = int(notice.split()[2].replace(",", ""))
+            numbers = [int(first), *(int(next(lines)) for _ in range(2 * MOST_MESSAGES - dropped - 1))]
+
+    assert numbers[:MOST_MESSAGES] == list(range(MOST_MESSAGES))
+    assert len(numbers) <= MOST_MESSAGES + 1
+
+
+def test_connections_leave_a_node_the_descriptors_for_its_files(start, tmp_path):
+    prelude = "import resource; resource.setrlimit(resource.RLIMIT_NOFILE, (150, 150))"
+    with (tmp_path / "messages").open("w") as messages:
+        process, client, address = start("--snapshot-bytes", "500", prelude=prelude, stderr=messages)
+    client.put("first", "v", 0)
+    host, _, port = address.rpartition(":")
+
+    with contextlib.ExitStack() as stack:
+        for _ in range(200):
+            connection = stack.enter_context(socket.create_connection((host, int(port)), PATIENCE))
+        with contextlib.suppress(ConnectionError):
+            connection.recv(1)  # the node has now accepted or refused them all
+        assert client.put("large", "v" * 1000, 0) is Err.OK
+        eventually(lambda: list(tmp_path.glob("data/raft/snapshot-*[0-9]")))
+
+    assert process.poll() is None
+    assert "--max-connections is lowered from 2000 to 86" in (tmp_path / "messages").read_text()
