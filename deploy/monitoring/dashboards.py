@@ -22,7 +22,7 @@ KEYS = {
 }
 
 
-SERIES = re.compile(r"\b((?:raft|kv|process|python_gc)_\w+)(?:\{([^}]*)\})?")
+SERIES = re.compile(r"\b(up\b|(?:raft|kv|process|python_gc)_\w+)(?:\{([^}]*)\})?")
 CLIENT_SERIES = ("kv_client_", "kv_request_", "kv_observed_")
 
 
@@ -227,9 +227,10 @@ def _target(number: int, query: dict[str, Any], kind: str) -> dict[str, Any]:
 
 
 def _defaults(described: dict[str, Any], kind: str) -> dict[str, Any]:
+    plain_colour = "text" if kind == "stat" else "green"  # a figure without thresholds says nothing about health
     steps = [
         {"color": colour, "value": value[0] if value else None}
-        for colour, *value in described.get("thresholds", [["green"]])
+        for colour, *value in described.get("thresholds", [[plain_colour]])
     ]
     defaults: dict[str, Any] = {
         "unit": described.get("unit", "none"),
@@ -239,8 +240,10 @@ def _defaults(described: dict[str, Any], kind: str) -> dict[str, Any]:
     }
     if "decimals" in described:
         defaults["decimals"] = described["decimals"]
-    if "none" in described:
-        defaults["noValue"] = described["none"]
+    if kind == "stat":
+        # Grafana would give a missing value the colour of the lowest threshold, which is often green.
+        missing = {"text": described.get("none", "no data"), "color": "red" if "none" in described else "text"}
+        defaults["mappings"] = [{"type": "special", "options": {"match": "null+nan", "result": missing}}]
     if kind == "timeseries":
         defaults["min"] = 0
         if "max" in described:

@@ -4,7 +4,9 @@ from __future__ import annotations
 
 import asyncio
 import concurrent.futures
+import math
 from collections.abc import Iterable
+from contextvars import ContextVar
 
 from prometheus_client.core import CounterMetricFamily, Metric
 from prometheus_client.registry import Collector
@@ -16,10 +18,13 @@ from kvraft.service.node.node import Node
 from labrpc.base.tallies import gauge
 from raft.raft import Role
 
-__all__ = ["NodeGauges", "NotReadable"]
+__all__ = ["SCRAPE_TIMEOUT", "NodeGauges", "NotReadable"]
 
 LOOP_SECONDS = 2.0
-"""How long a scrape waits for the node's event loop."""
+"""The longest time that a scrape waits for the node's event loop."""
+
+SCRAPE_TIMEOUT = ContextVar("scrape_timeout", default=math.inf)
+"""The seconds after which the scraper that this thread serves will give up."""
 
 
 class NotReadable(Exception):
@@ -58,10 +63,11 @@ class NodeGauges(Collector):
             loop.call_soon_threadsafe(read)
         except RuntimeError:  # the loop is closed: the node has ended
             return []
+        seconds = min(LOOP_SECONDS, SCRAPE_TIMEOUT.get() / 2)  # the refusal must arrive while the scraper still waits
         try:
-            return found.result(LOOP_SECONDS)
+            return found.result(seconds)
         except concurrent.futures.TimeoutError:
-            raise NotReadable(f"the node's event loop has not answered for {LOOP_SECONDS:g} s") from None
+            raise NotReadable(f"the node's event loop has not answered for {seconds:g} s") from None
 
     def _read(self) -> list[Metric]:
         node, raft, store = self._node, self._node.raft, self._node.log_store

@@ -290,11 +290,13 @@ def test_the_store_shows_the_time_without_a_leader(tmp_path):
     panel = next(panel for panel in panels("store") if panel["title"] == "Time with a leader")
     series = {
         'raft_role{job="kvraft",node="0",role="leader"}': "_ 1x19 stale",
-        'raft_role{job="kvraft",node="1",role="leader"}': "_ 0x29 1x9",
+        'raft_role{job="kvraft",node="1",role="leader"}': "_ 0x29 1x9 stale",
+        'up{job="kvraft"}': "_ 1x39 0x19",
+        'up{job="kvraft",cluster="other"}': "1x60",
     }
     percentage = f"round(100 * {as_grafana_asks(panel['targets'][0]['expr'], [])})"
 
-    assert_query_gives(tmp_path, percentage, series, {20: 100, 40: 75})
+    assert_query_gives(tmp_path, percentage, series, {20: 100, 40: 75, 60: 50})
 
 
 @contextlib.contextmanager
