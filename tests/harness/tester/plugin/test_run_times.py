@@ -39,6 +39,12 @@ def test_a_test_that_passes_loses_its_seed_and_keeps_its_counts(session):
     assert session().records() == {"a": Record(3.0, 2, 1)}
 
 
+def test_a_pass_with_another_seed_keeps_the_failing_seed(session):
+    session(("a", 1.0, True), ("a", 1.0, False))
+    session(("a", 1.0, True))
+    assert session().records()["a"].failed_seed == 1
+
+
 def test_runs_of_another_kind_and_of_other_code_tell_nothing(session):
     session(("a", 1.0, True))
     assert session(kind="real").records() == session(code="elsewhere").records() == {}
