@@ -6,11 +6,14 @@ from pathlib import Path
 
 import pytest
 
+from labrpc.base.code_rules import CALLS_RETURN
 from labrpc.base.verdict import Verdict
 from tester.engine.attempt import Attempt, attempt
 from tester.engine.interrupts import STOPPED
 from tester.engine.slow_machine import fair_verdict
 from tester.engine.status import Status
+from tester.judge.convergence import CONVERGES
+from tester.judge.progress import APPLIED_IN_TIME, LEADER_IN_TIME
 from tester.plugin.collected_test import PytestTest
 from tester.plugin.conclusion import conclude
 from tester.plugin.options import SETTINGS
@@ -21,6 +24,8 @@ from tester.tools.scenario.summary import ALL_RULES, outcome_of
 from tester.tools.scenario.viewer import Viewer
 
 __all__: list[str] = []
+
+_TIME_LIMITS = CALLS_RETURN, APPLIED_IN_TIME, LEADER_IN_TIME, CONVERGES
 
 _exit_key = pytest.StashKey[int]()
 
@@ -60,6 +65,8 @@ def _report(test: PytestTest, made: Attempt, error: BaseException, viewer: Viewe
     verdict = Promise(ALL_RULES, False if has_failed else None, Verdict.of(made.error).text)
     print(str(conclude(test, made)).rstrip(), file=viewer.console.file)
     if viewer.stage is not None:
+        if viewer.stage.settings.is_heavy and Verdict.of(made.error).breaks(*_TIME_LIMITS):
+            viewer.console.print("This load can overload even a correct solution, so try the default options too.")
         viewer.write_page(outcome_of(viewer.stage, verdict))
     return 1 if has_failed else HARNESS_FAULT
 

@@ -69,6 +69,11 @@ class Settings:
     def has_snapshots(self) -> bool:
         return self.part in ("2D", "4B")
 
+    @property
+    def is_heavy(self) -> bool:
+        """Whether the load or the delays are above the defaults."""
+        return not self.rate or any(getattr(self, name) > getattr(Settings, name) for name in _BOUNDS)
+
     def plan(self, seed: int) -> list[Step]:
         """Draws the faults. Raises `UsageError` if the run is too short for one."""
         return make_plan(SCENARIOS[self.scenario], seed=seed, seconds=self.seconds, nodes=self.nodes, reads="log")

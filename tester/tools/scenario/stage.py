@@ -118,6 +118,8 @@ class Stage:
         """Draws the times at which operations are due. They are independent of each other, as in real life."""
         self.load_began = due = self.cluster.now
         self._is_loaded = True
+        # As in a storm, the time limit of a call starts only when the faults are over.
+        self.cluster.coordinator.calls_wait_until_ns = round(self.settings.seconds * 1e9)
         arrivals = random.Random(self._run.seed)
         while self.settings.rate and (due := due + arrivals.expovariate(self.settings.rate)) < self.settings.seconds:
             self._due_times.append(due)
@@ -197,8 +199,9 @@ def _cluster_of(run: Run, settings: Settings) -> RaftCluster:
     if settings.disk_ms and not run.options.is_real:
         for server in cluster.names:
             cluster.coordinator.disturb(server, "slow disk", settings.disk_ms / 1e3)
-    # Under load, a message may wait for the server's lock, so even a correct timer fires at unexpected times.
-    cluster.rafts[0].timers.judges = False
+    # Under load, many threads queue for a lock that is held during each save. So even correct code may wait for
+    # seconds, and its timers fire at unexpected times. A deadlock is still reported.
+    cluster.coordinator.limits_lock_waits = cluster.rafts[0].timers.judges = False
     # A shrunk run omits whole faults, and not the single cuts of which they consist.
     cluster.events.are_certain = cluster.network.events.are_certain = True
     return cluster

@@ -12,6 +12,7 @@ import pytest
 
 from tester.tools.scenario import viewer
 from tester.tools.scenario.settings import OFFERED
+from tester.tools.scenario.stage import Stage
 from tests.harness.conftest import ROOT
 from tests.harness.own_pytest import outside_of_pytest, run_tester
 from tests.harness.pages import Page, assert_loads_nothing
@@ -92,6 +93,21 @@ def test_a_failure_is_reported_and_drawn_and_its_replay_command_shrinks_it(tmp_p
     assert code == 0
     assert "a get saw an outdated version" in shrunk
     assert list(Path(".raftlab/shrunk").glob("test_scenario-partition-leader*.json"))
+
+
+@pytest.mark.parametrize(("rate", "is_heavy"), [("100", False), ("0", True), ("101", True)])
+def test_a_missed_time_limit_under_a_heavy_load_may_be_overload(monkeypatch, rate, is_heavy):
+    def play(stage):
+        stage.cluster.spawn(stage._tick)
+        stage.cluster.disconnect(0, 1, 2)
+        stage.cluster.one_leader()
+
+    monkeypatch.setattr(Stage, "play", play)
+
+    with mock.patch("tester.plugin.report._keep", return_value=[]):
+        code, printed = run_tester("scenario", "leader-churn", "--fast", "--part", "2B", "--rate", rate)
+
+    assert (code, "can overload even a correct solution" in printed) == (1, is_heavy)
 
 
 @pytest.mark.slow

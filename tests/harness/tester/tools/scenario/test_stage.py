@@ -19,6 +19,7 @@ from tester.tools.scenario.settings import OFFERED, Settings
 from tester.tools.scenario.stage import Stage, WatchedRun
 from tester.tools.scenario.summary import outcome_of
 from tests.harness.conftest import ROOT
+from tests.harness.own_pytest import run_tester
 from tests.harness.solutions import plant_mutant
 
 HELD = Promise("", True, "")
@@ -98,6 +99,16 @@ def test_a_mistake_fails_soon_after_it_shows(staged, tmp_path, mutant, settings,
     assert stage.cluster.now < 10
 
 
+@pytest.mark.slow
+def test_a_long_queue_for_a_lock_is_no_failure(staged, tmp_path):
+    """Fifty calls of `start` wait for a leader whose saves are slow, for longer than a graded test would allow."""
+    assert run_tester("plant", "go-shaped", str(tmp_path))[0] == 0
+
+    stage = played(staged("slow-disk,part=2C,seconds=10,clients=50,rate=0,nodes=3", seed=3, solution=tmp_path))
+
+    assert outcome_of(stage, HELD).whole_times_from_call.largest > 2
+
+
 def test_watching_does_not_change_the_run(staged):
     watched, ticks = WatchedRun(1), []
     watched.on_tick = lambda stage: ticks.append(stage.servers)
@@ -121,10 +132,7 @@ def test_the_figures_equal_a_count_from_the_journal_and_the_history(staged):
     stage = played(staged("leader-churn,seconds=8,rate=0,clients=4"))
     history = [operation for operation in stage.cluster.clerks.history if operation.call_time < 8e9]
     durations = [(operation.return_time - operation.call_time) / 1e9 for operation in history]
-    begin, end = min(op.call_time for op in history), max(op.return_time for op in history)
-    events = [event for event in stage.cluster.journal if begin <= event.at <= end]
-    messages = [event for event in events if type(event) is Sent and event.method.startswith("Raft.")]
-    [crash] = (event.at for event in events if type(event) is Stopped)
+    [crash] = (event.at for event in stage.cluster.journal if type(event) is Stopped and event.how == "crash")
     first_answer = min(op.return_time for op in history if op.call_time > crash)
     answers = sorted(op.return_time for op in history)
     longest_gap = max(later - earlier for earlier, later in pairwise(answers))
@@ -137,11 +145,18 @@ def test_the_figures_equal_a_count_from_the_journal_and_the_history(staged):
     for percent in (50, 99, 100):
         assert outcome.whole_times.percentile(percent) == pytest.approx(percentile(durations, percent), rel=0.005)
     assert outcome.happened[0].recovery == pytest.approx(max(first_answer - crash, longest_gap) / 1e9, abs=0.011)
-    assert stage.costs == {
+    assert stage.costs == costs_between(stage, history[0].call_time, answers[-1])
+
+
+def costs_between(stage: Stage, begin: float, end: float) -> dict:
+    """An event at the first or the last instant may count on either side."""
+    events = [event for event in stage.cluster.journal if begin <= event.at <= end]
+    messages = [event for event in events if type(event) is Sent and event.method.startswith("Raft.")]
+    return {
         "rpcs": pytest.approx(sum(not message.reply_to for message in messages), abs=4),
         "bytes": pytest.approx(sum(len(message.payload) for message in messages), abs=1000),
         "saves": pytest.approx(sum(type(event) is Saving for event in events), abs=4),
-    }, "a message at the first or the last instant may count on either side"
+    }
 
 
 @pytest.mark.parametrize(("network_ms", "disk_ms"), [(2, 0), (10, 1), (2, 10)])
