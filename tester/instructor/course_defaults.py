@@ -66,10 +66,12 @@ def with_course_defaults(command: Callable[..., None], *same: str, **renamed: st
         for name in needed:
             if not options[name]:
                 raise _missing_option(spelled[name], keys.get(name), options["course"])
-        if not options.get("dry_run"):
-            own_paths = [options[name] for name in ("out", "hidden_seed_file") if options.get(name)]
-            keep_private(err, options["course"], results=options.get("grades"), besides=own_paths)
-        command(**options)
+        try:
+            command(**options)
+        except typer.Exit:  # a command that is refused with a `UsageError` leaves no file behind
+            _keep_private(err, options)
+            raise
+        _keep_private(err, options)
 
     # Typer reads the options from the signature. None is required there, because course.toml may still supply it.
     first = inspect.Parameter("context", inspect.Parameter.KEYWORD_ONLY, annotation=typer.Context)
@@ -171,6 +173,12 @@ def _from_course(
     _say_values(err, f"from {path}", found, keys)
     _say_values(err, f"by default for {path}", defaults, keys)
     return filled
+
+
+def _keep_private(err: Console, options: _Options) -> None:
+    if not options.get("dry_run"):
+        own_paths = [options[name] for name in ("out", "hidden_seed_file") if options.get(name)]
+        keep_private(err, options["course"], results=options.get("grades"), besides=own_paths)
 
 
 def _check_secret(course: Path, options: _Options, defaults: _Options) -> None:

@@ -148,6 +148,7 @@ OUTPUTS: dict[str, tuple[str, Callable[[bytes], bool] | None]] = {
     "tester mutants --json": (MUTANTS, None),
     "tester mutants --out": (MUTANTS, None),
     "tester false-alarms --out": ("tester false-alarms reference --part 2A --runs 1 -n 1", None),
+    "tester scenario --report": ("tester scenario leader-churn --fast --seconds 7 --rate 10", is_page),
     "kvraft bench --json": ("kvraft bench --nodes 1 --clients 2 --seconds 0.5 --warm-up 0", is_json),
     "kvraft scenario --report": (SCENARIO, is_page),
     "kvraft scenario --json": (SCENARIO, is_json),
@@ -194,6 +195,7 @@ def test_a_backup_goes_to_a_pipe_from_a_cluster_and_from_a_stopped_node(tmp_path
 
 
 def test_a_file_called_dash_is_neither_changed_nor_backed_up(grades):
+    Path("secret").unlink()  # or the command would write the files that protect it
     Path("-").write_text("mine")
     before = {*Path().iterdir()}
     assert CliRunner().invoke(app, [*GRADEBOOK.split()[1:], "--out", "-"]).exit_code == 0

@@ -260,7 +260,7 @@ def test_commits_say_who_is_late():
 @pytest.mark.parametrize(
     ("text", "expected"),
     [
-        ("", "the first line must name the columns"),
+        ("", "is empty; save the list again, with a first line that names the columns"),
         ("name\nann", "the first line must name the columns"),
         ("name,days_late,timestamp\n", "has both days_late and timestamp"),
         ("name,days_late\nann,late\n", "line 2: 'late' is not a number of days"),
