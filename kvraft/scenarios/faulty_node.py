@@ -132,7 +132,6 @@ async def _report(node: Node) -> None:
             commit=raft.commit_index,
             applied=node.store.index,
             snapshot=raft.log.last_included_index,
-            log_bytes=raft.log.size,
             is_voter=raft.me in node.members.committed.voters,
             operations=node.writes + node.reads,
         )
