@@ -7,7 +7,6 @@ import sys
 from pathlib import Path
 from unittest import mock
 
-import pexpect
 import pytest
 
 from tester.tools.scenario import viewer
@@ -112,6 +111,8 @@ def test_a_missed_time_limit_under_a_heavy_load_may_be_overload(monkeypatch, rat
 
 @pytest.mark.slow
 def test_ctrl_c_prints_the_summary_so_far():
+    import pexpect  # the smoke test of this file also runs without the packages for developers
+
     command = ["-m", "tester", "scenario", "leader-churn", "--seconds", "600", "--rate", "20"]
     environment = {**outside_of_pytest("COLUMNS", "LINES"), "TERM": "xterm"}
     with pexpect.spawn(
