@@ -92,6 +92,8 @@ class AppliedLogs(Check):
         """
         self.moments: dict[int, int] = {}
         """index -> when a server first applied it as a command, in ns."""
+        self.no_ops: set[int] = set()
+        """The indices at which a server has applied the command None, which is a leader's no-op (§8)."""
         self.void: list[str] = []
         """Servers that have put an ApplyMsg into apply_ch that is neither a valid command nor a valid snapshot."""
 
@@ -159,6 +161,8 @@ class AppliedLogs(Check):
         if index not in self.moments:
             self.moments[index] = self.now
             self._highest = max(self._highest, index)
+            if command is None:
+                self.no_ops.add(index)
         self._last[server] = self._last_commands[server] = index
         self._logs.setdefault(server, set()).add(index)
 

@@ -2,11 +2,17 @@
 
 from __future__ import annotations
 
+from labrpc.simulation.held_messages import Flight, Treatment
 from tester.clusters.situations.situation import situation
-from tester.clusters.situations.stage import HOLD, Stage, first, replies
+from tester.clusters.situations.stage import DROP, HOLD, MOMENT, Stage, first, replies
 from tester.judge.trace.raft_exchanges import APPEND
 
 __all__ = ["earlier_leadership", "figure_8", "late_replies", "minority"]
+
+_OLD_ENTRIES = 100
+"""A leader with a no-op sends old entries without that no-op if its requests carry at most this many entries."""
+_REPAIR_TIME = 20.0
+"""Seconds in which a leader goes back through these entries, even by one entry for each heartbeat."""
 
 
 @situation("replicates an entry of an older term, which another leader then replaces", servers=5)
@@ -15,11 +21,17 @@ def figure_8(stage: Stage) -> None:
     stage.lead(0, range(5))
     stage.send(range(5), rounds=1)
     index = stage.keep_alone(1)  # only server 0 has entry A
+    if stage.no_ops:
+        stage.start(_OLD_ENTRIES - 1)  # these entries separate A from the no-op of the next term
     stage.elect(4, range(5))
     stage.keep_alone(1)  # Fig. 8 (b): only server 4 has entry B, at the same index and with a newer term
     stage.elect(0, [1, 2, 3])
-    stage.send([1, 2], rounds=4)  # Fig. 8 (c): a majority has A, but A is from an older term
-    stage.send([1, 2, 3], rounds=4)
+    # Fig. 8 (c): a majority has A, but A is from an older term
+    if stage.no_ops:
+        _send_without_the_no_op(stage, [1, 2, 3], index)
+    else:
+        stage.send([1, 2], rounds=4)
+        stage.send([1, 2, 3], rounds=4)
     copies = [stage.witness.acknowledgements(server, index) for server in (1, 2, 3)]
     stage.aim("three followers acknowledge an entry of an older term", all(copies))
     stage.keep_alone(1)
@@ -27,6 +39,27 @@ def figure_8(stage: Stage) -> None:
     stage.linger()  # a leader that counts copies of A applies A now
     stage.elect(4, [2, 3])
     stage.agree([2, 3])  # Fig. 8 (d): B replaces A
+
+
+def _send_without_the_no_op(stage: Stage, to: list[int], index: int) -> None:
+    """Sends the servers `to` the old entry at `index`, but lets none of them accept an entry of the leader's term.
+
+    A leader whose requests carry its whole log never gets into Figure 8 (c), and the script goes on.
+    """
+    repaired_servers: set[int] = set()
+
+    def screen(flight: Flight) -> Treatment:
+        append, server = stage.witness.latest_append, int(flight.rpc.target)
+        if append is None or append.message.number != flight.message:
+            return Treatment.PASS
+        # Until the leader has gone back to `index`, the follower refuses every request, whatever it carries.
+        if append.first <= index:
+            repaired_servers.add(server)
+        return DROP if server in repaired_servers and append.own_from else Treatment.PASS
+
+    stage.turn(stage.actor, to, screen)
+    stage.cluster.wait_until(lambda: repaired_servers.issuperset(to), within=_REPAIR_TIME, every=MOMENT)
+    stage.linger()
 
 
 @situation("delivers replies after the leader's log has grown")

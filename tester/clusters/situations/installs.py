@@ -26,7 +26,7 @@ def overtaken_snapshot(stage: Stage) -> None:
     A follower that goes back to the older snapshot is stuck, because most leaders never go below `match_index`.
     """
     stage.elect(0, [1])
-    _compact_without_server_2(stage, SNAPSHOT_AT)
+    _compact_without_server_2(stage, SNAPSHOT_AT - stage.no_ops)
     _send_only_the_snapshot(stage, requests(COPY, INSTALL))
     index = _compact_without_server_2(stage, SNAPSHOT_INTERVAL)
     _send_only_the_snapshot(stage)

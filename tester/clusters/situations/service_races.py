@@ -19,6 +19,8 @@ _COMMIT_TIME = 0.15
 _SNAPSHOT_DELAY = 1.0
 _MOST_REQUESTS = 12
 """Every service takes a snapshot within this many requests, even if it counts entries instead of bytes."""
+_REQUESTS_OF_A_SNAPSHOT = 6
+"""About this many requests make a snapshot due. No-ops shift the snapshots, so one request could miss them all."""
 
 
 @situation("pauses a thread of the leader's service, and resumes it after a further request", cluster=RSMCluster)
@@ -45,6 +47,11 @@ def _write_briefly(service: Service) -> Task:
     return call
 
 
+def _begin_lost_calls(service: Service) -> list[Task]:
+    """Makes requests that reach nobody. The last has the index that follows two elections and one other request."""
+    return [service.begin_alone() for _ in range(2 + 2 * service.stage.no_ops)]
+
+
 @situation(
     "pauses a thread of a replaced leader's service, and resumes it when that server leads again", cluster=RSMCluster
 )
@@ -53,11 +60,11 @@ def reused_index(stage: Stage) -> None:
     service = service_on(stage)
     stage.elect(0, [1, 2])
     for hold in each_place(stage, package=_SERVICE):
-        lost = [service.begin_alone() for _ in range(2)]
+        lost = _begin_lost_calls(service)
         stage.elect(1, [2])
         service.write([2])
         with hold.catching():
-            stage.send([0], rounds=3)  # server 0 loses both entries, and gets one other
+            stage.send([0], rounds=3)  # server 0 loses its entries, and gets one other request
             stage.elect(0, [1, 2])
         stage.turn(0, [])
         new = service.begin()
@@ -78,7 +85,7 @@ def reused_result(stage: Stage) -> None:
     service = service_on(stage)
     stage.elect(0, [1, 2])
     for hold in each_place(stage, package=_SERVICE):
-        lost = [service.begin_alone() for _ in range(2)]
+        lost = _begin_lost_calls(service)
         with hold.catching():
             stage.linger()  # a call that polls is held while its server still leads
         stage.aim("a thread is held while calls wait", hold.has_caught)
@@ -86,10 +93,10 @@ def reused_result(stage: Stage) -> None:
             return
         stage.elect(1, [2])
         service.write([2])
-        stage.send([0], rounds=2)  # server 0 loses both entries, and gets one other
+        stage.send([0], rounds=2)  # server 0 loses its entries, and gets one other request
         stage.elect(0, [1, 2])
         stage.turn(0, [1, 2])
-        index = stage.last_applied(1) + 1
+        index = stage.last_applied(1) + stage.no_ops + 1
         new = _write_briefly(service)
         is_reused = stage.last_applied(0) >= index and any(map(service.is_waiting, lost))
         stage.aim("an old call goes on after a new request has been committed at its index", is_reused)
@@ -117,13 +124,13 @@ def delayed_snapshot(stage: Stage) -> None:
         resumes_at = cluster.now + _SNAPSHOT_DELAY
         # This request may start a snapshot too. That thread still waits while server 2 receives the first snapshot.
         cluster.sleep(0.6 * _SNAPSHOT_DELAY)
-        second = service.begin()
+        later_calls = [service.begin() for _ in range(_REQUESTS_OF_A_SNAPSHOT if stage.no_ops else 1)]
         stage.wait_for(resumes_at)
         stage.send([1, 2], rounds=3)
         is_sent = disk.durable.snapshot != earlier_snapshot and stage.witness.has_answered_a_snapshot(2)
         stage.aim("server 2 gets a snapshot that was taken around a held thread", hold.has_caught and is_sent)
         hold.release()
-        service.finish(first, second)
+        service.finish(first, *later_calls)
         stage.catch_up([1, 2])
         stage.elect(2, [0, 1])
         service.write([0, 1])

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterable
+
 from labrpc.simulation.held_messages import Flight, Treatment
 from tester.clusters.situations.situation import SNAPSHOT_AT, situation
 from tester.clusters.situations.stage import COPY, DROP, HOLD, MOMENT, Screen, Stage, replies, requests
@@ -32,12 +34,21 @@ def _await_snapshot(stage: Stage, *servers: int) -> None:
     stage.until(lambda: all(_has_snapshot(stage, server) for server in servers), "a snapshot")
 
 
+def _lead_for(stage: Stage, leader: int, to: Iterable[int], entries: int) -> None:
+    """Like `Stage.lead`, but counts the leader's no-op among the `entries`, so that a log can end at a snapshot."""
+    stage.elect(leader, to)
+    if entries > stage.no_ops:
+        stage.commit(to, entries - stage.no_ops)
+    else:
+        stage.send(to)
+
+
 @situation("sends a snapshot to a follower whose log continues after it", servers=5, compacting=(0,))
 def snapshot_of_a_prefix(stage: Stage) -> None:
     """Checks that the follower keeps the later entries (Fig. 13, step 6)."""
     stage.elect(0, range(5))
     stage.send(range(5), rounds=1)
-    stage.keep_alone(SNAPSHOT_AT)
+    stage.keep_alone(SNAPSHOT_AT - stage.no_ops)
     stage.replicate(4, SNAPSHOT_AT, stage.acknowledgements(DROP, 1))
     index = stage.keep_alone(2)
     has_entries = stage.replicate(1, index, stage.acknowledgements(DROP, 1))
@@ -62,7 +73,7 @@ def snapshot_before_an_acknowledgement(stage: Stage) -> None:
     """
     stage.elect(0, range(5))
     stage.send(range(5), rounds=1)
-    stage.keep_alone(SNAPSHOT_AT)
+    stage.keep_alone(SNAPSHOT_AT - stage.no_ops)
     stage.replicate(4, SNAPSHOT_AT, stage.acknowledgements(HOLD, 1))
     index = stage.keep_alone(2)
     has_entries = stage.replicate(1, index, stage.acknowledgements(HOLD, 1))
@@ -83,7 +94,7 @@ def old_snapshot(stage: Stage) -> None:
     """Checks that they change neither its log nor its snapshot, which it must then pass on as the leader."""
     stage.elect(0, [1, 2])
     stage.commit([1, 2], 1, requests(COPY, APPEND))
-    stage.commit([2], SNAPSHOT_AT - 1)
+    stage.commit([2], SNAPSHOT_AT - 1 - stage.no_ops)
     _await_snapshot(stage, 0)
     stage.commit([1], 1, requests(COPY, INSTALL))
     stage.aim("a snapshot is copied", stage.witness.has_answered_a_snapshot(1))
@@ -102,7 +113,7 @@ def old_snapshot(stage: Stage) -> None:
 
 def _commit_without_replies(stage: Stage) -> None:
     """Commits the entries of a first snapshot, and sends them to servers 1 and 2, whose acknowledgements are lost."""
-    index = stage.keep_alone(SNAPSHOT_AT + 1)
+    index = stage.keep_alone(SNAPSHOT_AT + 1 - stage.no_ops)
     for server in (3, 4):
         stage.replicate(server, index)
     stage.turn(0, [1, 2], stage.acknowledgements(DROP, 1))
@@ -144,10 +155,10 @@ def snapshot_behind_the_state(stage: Stage) -> None:
 @situation("sends a snapshot to a server whose longer log conflicts with it", compacting=(1,))
 def conflicting_snapshot(stage: Stage) -> None:
     """Checks that the whole log is discarded (Fig. 13, step 7), and that the server then knows the snapshot's term."""
-    stage.lead(0, [1, 2])
+    _lead_for(stage, 0, [1, 2], 1)
     stage.send([1, 2], rounds=1)
     stage.keep_alone(SNAPSHOT_AT + 2)
-    stage.lead(1, [2], SNAPSHOT_AT - 1)
+    _lead_for(stage, 1, [2], SNAPSHOT_AT - 1)
     _await_snapshot(stage, 1)
     stage.turn(1, [0])
     stage.until(lambda: stage.has_applied(0, SNAPSHOT_AT), "server 0 installs a snapshot")
@@ -166,12 +177,13 @@ def snapshot_before_a_conflict(stage: Stage) -> None:
 
     A leader that backs up no further than it must finds the matching entry, and sends no snapshot.
     """
-    stage.lead(0, range(5), SNAPSHOT_AT)
+    _lead_for(stage, 0, range(5), SNAPSHOT_AT)
     stage.send(range(5), rounds=1)
     stage.keep_alone(4)
-    stage.lead(1, [2, 3])
+    _lead_for(stage, 1, [2, 3], 1)
     _await_snapshot(stage, 1)
     stage.elect(2, [1, 3])
+    stage.spread_no_op([1, 3])
     stage.elect(1, [2, 3])  # its first request to server 0 now begins inside the conflict
     stage.keep_alone(1)
     stage.turn(1, [0], _until_a_snapshot(stage))
@@ -198,7 +210,7 @@ def _until_a_snapshot(stage: Stage) -> Screen:
 @situation("repairs a log in which all entries after the snapshot conflict", compacting=(0,))
 def conflict_after_a_snapshot(stage: Stage) -> None:
     """Checks that the search for the first entry of the conflicting term ends with a refusal."""
-    stage.lead(0, [1, 2], SNAPSHOT_AT)
+    _lead_for(stage, 0, [1, 2], SNAPSHOT_AT)
     _await_snapshot(stage, 0)
     stage.send([1, 2], rounds=1)
     stage.keep_alone(3)
@@ -211,7 +223,7 @@ def conflict_after_a_snapshot(stage: Stage) -> None:
 @situation("lets an outdated server ask servers whose logs end with a snapshot", servers=5, compacting=(0, 1, 2, 3))
 def empty_logs(stage: Stage) -> None:
     """Checks that the snapshot's index and term stand in for the last entry, before and after a restart."""
-    stage.lead(0, [1, 2, 4], SNAPSHOT_AT - 1)
+    _lead_for(stage, 0, [1, 2, 4], SNAPSHOT_AT - 1)
     stage.send([4], rounds=1)
     stage.commit([1, 2])
     _await_snapshot(stage, 0, 1, 2)
@@ -231,7 +243,7 @@ def empty_logs(stage: Stage) -> None:
 @situation("delivers the reply to a snapshot after the leader's log has grown", compacting=(0,))
 def late_snapshot_reply(stage: Stage) -> None:
     """Checks that the reply acknowledges only the snapshot that was sent."""
-    stage.lead(0, [1], SNAPSHOT_AT)
+    _lead_for(stage, 0, [1], SNAPSHOT_AT)
     _await_snapshot(stage, 0)
     stage.keep_alone(1)
     stage.turn(0, [2], replies(HOLD, INSTALL))
@@ -248,7 +260,7 @@ def late_snapshot_reply(stage: Stage) -> None:
 @situation("crashes a follower right after its reply to a snapshot, and then ends all faults", compacting=(0,))
 def restart_after_a_snapshot(stage: Stage) -> None:
     """Checks that the follower catches up under the same leader and without a command, whatever it has saved."""
-    stage.lead(0, [1], SNAPSHOT_AT + 1)
+    _lead_for(stage, 0, [1], SNAPSHOT_AT + 1)
     _await_snapshot(stage, 0)
     term = stage.shown_term(0)
     stage.slow_down_disk(2, MOMENT)  # a save that the reply does not wait for is then unfinished at the crash
@@ -269,7 +281,7 @@ def restart_after_a_snapshot(stage: Stage) -> None:
 @situation("delivers a snapshot from a replaced leader", compacting=(0,))
 def snapshot_of_an_old_term(stage: Stage) -> None:
     """Warns if the snapshot is installed (Fig. 13, step 1). That is harmless by itself, because it is committed."""
-    stage.lead(0, [1], SNAPSHOT_AT)
+    _lead_for(stage, 0, [1], SNAPSHOT_AT)
     _await_snapshot(stage, 0)
     stage.turn(0, [2], requests(HOLD, INSTALL))
     stage.await_held()

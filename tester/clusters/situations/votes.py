@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from tester.clusters.situations.situation import situation
-from tester.clusters.situations.stage import COPY, HOLD, Stage, only_to, replies, requests
+from tester.clusters.situations.stage import COPY, HOLD, Stage, first, only_to, replies, requests
 from tester.judge.trace.raft_exchanges import APPEND, VOTE
 
 __all__ = ["deposed_by_a_reply", "old_terms", "old_votes", "rival_candidates"]
@@ -12,12 +12,16 @@ __all__ = ["deposed_by_a_reply", "old_terms", "old_votes", "rival_candidates"]
 @situation("delays the requests of two candidates until a third has won their term", servers=5)
 def rival_candidates(stage: Stage) -> None:
     """Checks that a vote outlasts a heartbeat and a refusal, and that a leader has voted for itself."""
+    if stage.no_ops:  # server 3 misses an entry, so it will refuse the winner's no-op and keep its log
+        stage.elect(4, range(5))
+        stage.spread_no_op([0, 1, 2])
     for loser in (1, 2):
         stage.campaign(loser, range(5), requests(HOLD, VOTE))
     stage.elect(0, [3, 4])
     stage.aim("three candidates share a term", stage.shown_term(0) == stage.shown_term(1) == stage.shown_term(2))
     stage.release(2, [3, 4])
-    stage.send([2, 3], rounds=1)
+    screens = [first(1)] if stage.no_ops else []  # a second request would repair the log of server 3
+    stage.send([2, 3], *screens, rounds=1)
     stage.may_restart(0, 2, 3, 4)
     stage.turn(1, range(5))
     # Two forgotten votes make server 1 the second leader of the term.
@@ -58,6 +62,19 @@ def old_terms(stage: Stage) -> None:
     stage.may_restart(1)
     stage.release(1, aim="the new leader answers a heartbeat of an old term")
     stage.release(0, aim="the servers answer a vote request of an old term")
+    if stage.no_ops:
+        _ask_with_an_equal_log(stage)
+
+
+def _ask_with_an_equal_log(stage: Stage) -> None:
+    """Delivers an old vote request that server 1 cannot refuse just because the candidate lacks a no-op."""
+    stage.spread_no_op([0, 1])
+    stage.campaign(0, [1], requests(HOLD, VOTE))
+    stage.campaign(1, [])  # server 1 votes for itself in the term of that request
+    for _ in range(2):
+        stage.campaign(0, [])
+    stage.campaign(1, [0])  # the refusal takes server 1 to a newer term, in which it has not voted
+    stage.release(0, aim="a server with an equal log answers a vote request of an old term")
 
 
 @situation("deposes a leader with a reply, and then delivers a rival's request from the leader's term")

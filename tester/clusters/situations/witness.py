@@ -17,6 +17,8 @@ class Witness(TraceListener):
     def __init__(self, journal: Journal) -> None:
         self._votes: list[Vote] = []
         self._appends: list[Append] = []
+        self.latest_append: Append | None = None
+        """The latest append or snapshot that has been sent, in any turn. A screen can read its request here."""
         self.returned_calls = 0
         """How many held calls have returned a reply to the code under test, in all turns."""
         journal.subscribe(self._on_note, [Annotated])
@@ -24,6 +26,9 @@ class Witness(TraceListener):
     def begin_turn(self) -> None:
         self._votes.clear()
         self._appends.clear()
+
+    def on_append(self, append: Append) -> None:
+        self.latest_append = append
 
     def on_vote_reply(self, vote: Vote, reply: Message) -> None:
         self._votes.append(vote)

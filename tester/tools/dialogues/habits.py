@@ -9,6 +9,7 @@ The tester adapts the dialogues to these habits:
   kind of message.
 - Its leader may always send all entries up to the end of its log, or send heartbeats that refer only to entries that
   the follower has acknowledged. The tester then does the same, because the followers may rely on this behaviour.
+- If each of its leaders begins with a no-op, the tester expects that entry whenever the server wins an election.
 - If it uses pre-votes, the tester grants them, and does not check whether an election starts too early.
 - If it ignores vote requests while it is receiving messages from a leader, it is never required to grant a vote.
 - If it sends any other kind of RPC, the tester does not answer those RPCs. It then skips the checks of timers and
@@ -86,6 +87,7 @@ class Habits:
         has_own_messages: whether the solution has extra RPCs. If so, the model infers less from the server's replies.
         probes_with_heartbeats: whether the leader sends heartbeats whose `prev_log_index` the follower has not yet
             acknowledged.
+        appends_no_op: whether a new leader appends an entry with the command None (§8).
         sends_batches: whether the leader ever sends more than one entry in a request.
         stops_short: contains `APPEND` or `HEARTBEAT` if the leader sends such a request with a `leader_commit` beyond
             the request's last entry.
@@ -105,6 +107,7 @@ class Habits:
     compacts: bool = False
     has_own_messages: bool = False
     probes_with_heartbeats: bool = False
+    appends_no_op: bool = False
     sends_batches: bool = False
     stops_short: set[str] = field(default_factory=set)
     ignores_candidates: bool = False

@@ -369,6 +369,10 @@ class Model:
             request = Request(INSTALL, term, self._me, log[: max(fields["last_included_index"], 0)])
         else:
             fields = {**fields, "entries": entries_of(fields) or ()}
+            if last_of(log)[0] < term and Entry(term, None) in fields["entries"]:
+                # A leader that appends a no-op only if it has uncommitted entries has shown none in the trial run.
+                self._may_append_no_op(term)
+                log = self.candidacies[term]
             previous = fields["prev_log_index"]
             if not 0 <= previous <= len(log):
                 self.fail(SENDS_ITS_LOG, f"sends prev_log_index={previous}, but its log should end at index {len(log)}")
@@ -450,7 +454,10 @@ class Model:
         """
         self.highest_term = max(self.highest_term, term)
         if agrees and request.method == VOTE:
+            was_elected = self.is_elected(request.term)
             self._voters[request.term].add(peer)
+            if self._habits.appends_no_op and self.is_elected(request.term) and not was_elected:
+                self._may_append_no_op(request.term)
         elif agrees:
             log, matches = self.candidacies[request.term], self._matches[request.term]
             matches[peer] = max(matches.get(peer, 0), len(request.log))
@@ -458,6 +465,11 @@ class Model:
             if term_at(log, index) == request.term:  # §5.4.2
                 self.may_know(log[:index])
             self.may_know(log[: self._acked(request.term, self._size - 1)])  # an entry on every server is safe too
+
+    def _may_append_no_op(self, term: int) -> None:
+        """Records the no-op with which the server begins `term`, unless the deciding vote reaches it too late."""
+        self.candidacies[term] = (*self.candidacies[term], Entry(term, None))
+        self._may_have(self.logs | {self.candidacies[term]})
 
     def _acked(self, term: int, copies: int) -> int:
         """Returns the highest index that at least `copies` peers have acknowledged to the server in `term`."""

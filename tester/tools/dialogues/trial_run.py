@@ -40,7 +40,8 @@ class TrialRun:
         requests: the examples of each kind of request, and of log entries (`ENTRY`).
         replies: the examples of replies, by (method or `PRE_VOTE`, outcome). Only those that say "yes" are collected.
         unreadable: the kinds of request that the solution does not use as the paper does.
-        has_own_entries: whether the leader has sent an entry that the tester did not submit, such as a no-op.
+        has_own_entries: whether the leader has sent an entry that the tester did not submit and cannot foresee. It
+            foresees a no-op if every leader's first entry is one.
     """
 
     def __init__(self, habits: Habits, part: str) -> None:
@@ -52,6 +53,8 @@ class TrialRun:
         self.has_own_entries = False
         self._sent_requests: dict[int, _SentRequest] = {}
         """The readable requests of the current run, by the number of their message."""
+        self._commands_by_term: dict[int, dict[int, Any]] = defaultdict(dict)
+        """The commands that were sent in the current run, by the term and then by the index of their entry."""
         self._acknowledged: dict[tuple[str, int], int] = defaultdict(int)
         """The highest index that a follower has acknowledged in the current run, by (follower, term)."""
 
@@ -96,6 +99,7 @@ class TrialRun:
 
     def _read(self, sent: list[Sent]) -> None:
         self._sent_requests.clear()
+        self._commands_by_term.clear()
         self._acknowledged.clear()
         for event in sent:
             body = value_of(event.payload)
@@ -103,6 +107,20 @@ class TrialRun:
                 self._read_request(event, body)
             elif event.reply_to in self._sent_requests:
                 self._read_reply(event, body, self._sent_requests[event.reply_to])
+        self._read_own_entries()
+
+    def _read_own_entries(self) -> None:
+        """Finds out whether the leaders add entries to those of the tester, and whether these are their no-ops."""
+        has_no_op_by_term = {}
+        for term, command_by_index in self._commands_by_term.items():
+            commands = [command_by_index[index] for index in sorted(command_by_index)]
+            has_no_op_by_term[term] = term > 0 and commands[0] is None
+            submitted = commands[1:] if has_no_op_by_term[term] else commands
+            if any(command != COMMAND for command in submitted):
+                self.has_own_entries = True
+        if any(has_no_op_by_term.values()) and not all(has_no_op_by_term.values()):
+            self.has_own_entries = True
+        self._habits.appends_no_op = any(has_no_op_by_term.values()) and not self.has_own_entries
 
     def _read_request(self, event: Sent, body: Any) -> None:
         kind = kind_of(event.method, body)
@@ -153,9 +171,9 @@ class TrialRun:
             return
         if len(entries) > 1:
             self._habits.sends_batches = True
-        if any(entry.command != COMMAND for entry in entries):
-            self.has_own_entries = True
         previous = fields["prev_log_index"]
+        for index, sent_entry in enumerate(entries, previous + 1):
+            self._commands_by_term[sent_entry.term][index] = sent_entry.command
         for index, entry in enumerate(fields["entries"] or (), previous + 1):
             self.requests[ENTRY].append((entry, {"index": index}))
         if fields["leader_commit"] > previous + len(entries):

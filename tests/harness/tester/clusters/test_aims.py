@@ -48,11 +48,11 @@ def demanding_an_aim(script):
     return replace(script, script=play_and_check)
 
 
-def missed_aims(scripts, solution, part="2D"):
+def missed_aims(scripts, solution, part="2D", **options):
     """Returns a line for each script that ends early or misses an aim."""
     lines = []
     for script in scripts:
-        missed, _, _ = play(demanding_an_aim(script), part=part, solution=solution)
+        missed, _, _ = play(demanding_an_aim(script), part=part, solution=solution, **options)
         if missed:
             name = script.script.__name__ + (" with restarts" if script.restarts else "")
             lines.append(f"{name} on {script.cluster.__name__}: {missed}")

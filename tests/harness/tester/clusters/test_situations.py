@@ -11,6 +11,7 @@ import pytest
 from labrpc.base.code_rules import CALLS_RETURN
 from labrpc.base.verdict import RULES, Verdict
 from labrpc.wire.journal import Faulted
+from tester.clusters.raft_cluster import RaftCluster
 from tester.clusters.run import Options, Plan, Run
 from tester.clusters.situations import answers, commits, installs, logs, races, service_races, snapshots, submits, votes
 from tester.clusters.situations.situation import situation
@@ -36,10 +37,16 @@ RAFTS = {design.name: design for design in load_all(ROOT) if "2D" in design.part
 USUAL = "reference", "go-shaped", "a-thread-a-call", "poll-and-broadcast", "only-at-heartbeats", "plain-repair", "actor"
 
 
-def play(script, seed=1, part="2D", plan=None, **options):
-    """Returns the step that was not reached, the warnings, and the journal's hash."""
+def play(script, seed=1, part="2D", plan=None, after_a_test=False, **options):
+    """Returns the step that was not reached, the warnings, and the journal's hash.
+
+    With `after_a_test`, another cluster commits a command first. That shows the script whether leaders append a no-op.
+    """
     with contextlib.closing(Run(seed, Options(**options), plan=plan)) as run:
         run.scope = Scope(part)
+        if after_a_test:
+            cluster = RaftCluster(run, 3)
+            cluster.one(cluster.command(), 3)
         return script.play(run), list(run.warnings), run.journal_hash
 
 
