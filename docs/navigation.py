@@ -22,11 +22,11 @@ _BELOW = {
         command-line grading interfaces rules test-details glossary crosswalk sandbox journal
     """,
     "teaching/index": """
-        teaching/course teaching/handouts teaching/answers/index teaching/grading-a-class teaching/uploads
-        teaching/moodle teaching/canvas teaching/gradescope teaching/github teaching/extending
+        teaching/course teaching/handouts teaching/answers/index teaching/grading-a-class teaching/language-models
+        teaching/uploads teaching/moodle teaching/canvas teaching/gradescope teaching/github teaching/extending
         teaching/lab-from-a-clone gallery/README
     """,
-    "teaching/answers/index": "teaching/answers/[1-9]* teaching/answers/scenarios",
+    "teaching/answers/index": "teaching/answers/[1-9]* teaching/answers/scenarios teaching/answers/check-off",
     "simulator/index": "simulator/own-cluster simulator/simulated-hosts simulator/grpc",
     "service/index": "service/clients service/operations service/metrics service/scenarios service/design",
     "about/quality": "about/speed about/other-labs about/architecture about/public changelog reference/*",

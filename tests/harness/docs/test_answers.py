@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import io
+import re
 import zipfile
 from pathlib import Path
 
@@ -17,6 +18,7 @@ from tester.parts import LAB_PARTS
 from tests.harness.docs.answers import ANSWERS, answers_in, files_with_answers, plain, questions_in
 from tests.harness.docs.documents import DOCS, ROOT
 from tests.harness.own_pytest import run_tester
+from tests.harness.solutions import attempt, plant_mutant
 
 NAMES = [part.name.lower() for part in LAB_PARTS]
 
@@ -56,6 +58,16 @@ def test_the_exercises_with_scenarios_have_answers():
 def test_questions_are_found_in_prose_but_not_in_reports():
     text = "1. **Vote.** Why is\n   [this](a.md) safe? Do it. (When?) Go on.\n\n```text\nvote? term 2\n```\n"
     assert questions_in(text) == ["Why is this safe?", "When?"]
+
+
+@pytest.mark.parametrize("moment", "12345")
+def test_the_test_of_a_moment_in_the_check_off_catches_the_mutant_of_its_answer(tmp_path, moment):
+    page = (DOCS / "teaching" / "language-models.md").read_text(encoding="utf-8")
+    [test] = re.findall(rf"(?m)^\| {moment} \| `(\w+)` \|$", page)
+    [answer] = [text for title, text in answers_in(ANSWERS / "check-off.md").items() if title.startswith(moment)]
+    [mutant] = re.findall("Mutant: `(.+)`", answer)
+
+    assert isinstance(attempt(test, 1, solution=plant_mutant(mutant, tmp_path)), AssertionError)
 
 
 # ------------------------------------------------------------------ who receives the answers
