@@ -140,7 +140,7 @@ def test_after_an_edit_the_same_steps_are_taken_on_the_new_code(play, tmp_path):
 
 
 FIGURE_7 = ["1114455666", "111445566", "1114", "11144556666", "111445566677", "1114444", "11122233333"]
-RAFTS = [each.name for each in load_all(ROOT) if "2D" in each.parts]
+RAFTS = [each.name for each in load_all(ROOT) if "2D" in each.parts and each.name != "no-op"]
 WARNED = "async-that-blocks", "waits-for-the-heartbeat"
 """Designs that show what is only a warning."""
 WITHOUT_ROLES = "one-thread", "pre-vote", "preferred-leader"
@@ -167,6 +167,14 @@ def test_the_scenes_show_the_papers_figures_on_every_correct_raft(play, tmp_path
     assert [logs for logs, _ in shown["figure-8"][-2:]] == [["12", "12", "12", "1", "13"], ["12", *["13"] * 4]]
     snapshots = [note for note in session.reader.so_far(session.now).notes if note.kind == "snapshot"]
     assert [note.host for note in snapshots] == ["2"]
+
+
+def test_with_a_no_op_the_scene_of_figure_8_keeps_the_old_entry(play, tmp_path, monkeypatch):
+    monkeypatch.setattr("tester.tools.play.session.Stretch", lambda *_: None)
+    session = play(plant(next(each for each in load_all(ROOT) if each.name == "no-op"), tmp_path))
+    open_scene(session, "figure-8")
+    assert list(to_the_end(session))[-1][:3] == ["11224"] * 3
+    assert session.verdict is None
 
 
 def test_a_test_goes_on_to_its_verdict_unless_a_step_takes_over(tmp_path):
