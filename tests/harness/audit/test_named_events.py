@@ -152,7 +152,7 @@ def test_an_election_right_after_a_restart_names_the_restart(tmp_path, monkeypat
             "cluster.network.partition([0], [1], [2]); cluster.connect(deposed)",
             marks=pytest.mark.exhaustive,
         ),
-        ("test_persist_alone", "after a restart", "assert is_next", "assert not last"),
+        ("test_persist_alone", "after a restart", "assert got > last", "assert not last"),
         ("test_put_concurrent", "puts that returned OK", "version == puts", "False"),
         ("test_lock_many_clients", "after the holder had released it", "waited <= 2", "False"),
         ("test_rsm_leader_partition", "after that server heard", "cluster.now <= heard + 1", "False"),
