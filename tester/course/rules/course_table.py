@@ -36,6 +36,14 @@ _PLACES = {
 }
 """Where each of the course's keys belongs. A line that is appended to the file lands in whichever table comes last."""
 
+_WISHES = ("points", "rule", "rules", "waive")
+"""Keys that instructors try when they want to change the points of a part, or to switch off a rule of the judge."""
+_INSTEAD = (
+    "a rule cannot be switched off, and a part's points are the sum of its tests' points; write `risk_cost = 0` at the "
+    "top of the file to forgive runs that only risk harm, `points = 0` under [test.NAME] to make a test count for "
+    f"nothing, or `of = 100` under [{INSTRUCTOR}] or [{INSTRUCTOR}.2A] to scale the points in the gradebook"
+)
+
 
 def suggestion(key: str, known: Mapping[str, object] | Sequence[str]) -> str:
     """Returns the end of an error message about an unknown `key`. It suggests a similar name, or lists all names."""
@@ -169,6 +177,8 @@ class CourseTable:
                 raise self._unknown(key)
 
     def _unknown(self, key: str) -> UsageError:
+        if key in _WISHES:
+            return self.wrong(key, f"is not a key of course.toml, because {_INSTEAD}")
         if key not in _PLACES:
             return self.wrong(key, f"is not a key of course.toml{suggestion(key, list(self._asked))}")
         # It may also be a misspelling, as `name` is for `names` under [instructor].

@@ -10,6 +10,7 @@ mention a file, the release stops.
     own_files.py      searches the course's own files for solutions and answers, and lists these files
     secret_tests.py   removes the tests that are graded but not released
     tree_checks.py    checks that the tree reveals nothing of the solution
+    trial_runs.py     runs the course's own tests once on its solution
     write_release.py  writes the tree to disk
 
 With --wheel, `tester.course.update.students_wheel` packs the tree, and wheel_checks.py checks the wheel.
