@@ -26,7 +26,7 @@ from tester.course.rules.course_table import INSTRUCTOR
 from tester.instructor.course_secret import check_secret, keep_private
 from tester.instructor.instructor_table import InstructorTable, alternatives_of, has_table
 
-__all__ = ["with_course_defaults"]
+__all__ = ["saved_list", "with_course_defaults"]
 
 _Options = dict[str, Any]
 
@@ -210,7 +210,7 @@ def _lacking(options: _Options, needed: Collection[str]) -> list[str]:
 def _default_path(err: Console, table: InstructorTable, key: str, parts: Sequence[str], option: str) -> Path | None:
     path = _common_path({table.default(key, part) for part in parts or [""]}, parts, option)
     if key == "gradebook":
-        return _saved_list(err, path) or path
+        return saved_list(err, path) or path
     return path
 
 
@@ -223,7 +223,7 @@ def _default_late_list(
         options: the command's options, with all other defaults.
         is_complete: whether the command needed no other default.
     """
-    paths = {_saved_list(err, table.default("submitted", part)) for part in parts or [""]}
+    paths = {saved_list(err, table.default("submitted", part)) for part in parts or [""]}
     lists = ", ".join(sorted(str(path) for path in paths if path))
     if not lists:
         return {}
@@ -251,7 +251,7 @@ def _without_revision(source: str) -> Path:
     return Path(source) if Path(source).exists() else Path(source.rpartition("@")[0] or source)
 
 
-def _saved_list(err: Console, default: Path | None) -> Path | None:
+def saved_list(err: Console, default: Path | None) -> Path | None:
     """Finds the list whose `default` path is a CSV file, in whichever format it was saved."""
     if default is None:
         return None

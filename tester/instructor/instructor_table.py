@@ -26,6 +26,7 @@ __all__ = [
     "InstructorTable",
     "alternatives_of",
     "has_table",
+    "is_set",
     "path_in",
     "published_files",
     "without_table",
@@ -48,7 +49,7 @@ _DEFAULT_PATHS = {
 }
 _PUBLIC = ("lab", "wheel", "seeds", "handouts")
 """The paths that may lie in the students' lab."""
-_FLAGS = ("git", "late_by_commit", "at_deadline", "all_runs", "missing_as_zero", "comments")
+_FLAGS = ("git", "late_by_commit", "at_deadline", "all_runs", "missing_as_zero", "comments", "small_lab", "given_raft")
 _TEXTS = ("column", "scheduler")
 _MOST = 1_000_000
 KEYS = (*_PATHS, *_FLAGS, *_TEXTS, "of", "wall_limit", "workers", "least", "paper", "publish")
@@ -56,7 +57,7 @@ PAPERS = ("a4", "letter")
 
 _OF_TERM = (
     "lab", "wheel", "git", "results", "hidden_seed_file", "seeds", "class_list", "names", "least", "handouts", "paper",
-    "publish",
+    "publish", "small_lab", "given_raft",
 )  # fmt: skip
 """Keys that have one value for the whole term, and so for all parts."""
 _OF_PART = ("submissions", "submitted", "teams", "column")
@@ -87,6 +88,11 @@ def path_in(course: Path, key: str) -> Path | None:
         return course.parent / _DEFAULT_PATHS[key]
     table = InstructorTable(course)
     return table.value(key, (), "") or table.default(key)
+
+
+def is_set(course: Path | None, flag: str) -> bool:
+    """Whether the course has `flag = true` under [instructor]. The flag must have one value for the whole term."""
+    return course is not None and has_table(course) and bool(InstructorTable(course).value(flag, (), ""))
 
 
 def published_files(course: Path | None) -> set[str]:

@@ -11,13 +11,14 @@ from pathlib import Path
 
 from raftlab.labs import is_lab
 from tester.base.course_parts import FILE
-from tester.base.material import HARNESS_ROOT, place_of
+from tester.base.material import place_of
 from tester.base.shell_words import command_line, relative
 from tester.base.text import some
 from tester.course.update.content_hash import decides_points
+from tester.course.update.current_release import source_lab
 from tester.course.update.marker import Marker, marker_in
 from tester.course.update.released_copies import copy_in
-from tester.parts import part_of
+from tester.parts import is_among
 
 __all__ = ["edited_files", "edits_warning", "from_a_fresh_copy", "released_version"]
 
@@ -43,7 +44,7 @@ def edited_files(lab: Path, parts: Collection[str] = (), course: Path | None = N
         path
         for path, digest in sorted(marker.files.items())
         if digest and decides_points(path) and not (path == FILE and has_other_rules)
-        if not parts or part_of(path) in ("", *parts)
+        if is_among(path, parts)
         if not ((lab / path).is_file() and marker.matches(path, (lab / path).read_bytes()))
     ]
 
@@ -72,7 +73,7 @@ def released_version(lab: Path, marker: Marker, path: str) -> bytes | None:
 
 
 def _versions(lab: Path, path: str) -> Iterator[bytes]:
-    if (own := place_of(HARNESS_ROOT, path)).is_file():
+    if (own := place_of(source_lab(), path)).is_file():
         yield own.read_bytes()
     if (copy := copy_in(lab, path)) is not None:
         yield copy

@@ -10,6 +10,8 @@ mention a file, the release stops.
     own_files.py      searches the course's own files for solutions and answers, and lists these files
     secret_tests.py   removes the tests that are graded but not released
     tree_checks.py    checks that the tree reveals nothing of the solution
+    chosen_parts.py   takes the parts that a course does not have out of its small lab
+    given_raft.py     adds the reference Raft, after the last deadline of part 2
     trial_runs.py     runs the course's own tests once on its solution
     write_release.py  writes the tree to disk
 

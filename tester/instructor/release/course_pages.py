@@ -24,15 +24,17 @@ from tester.course.update.marker import digest_of, marker_in
 from tester.instructor.release.page_comments import myst_comments, without_comments
 from tester.instructor.release.page_links import linked_paths
 from tester.instructor.release.release_rules import Manifest
-from tester.parts import PACKAGES, TABLE
+from tester.parts import PACKAGES, TABLE, is_among
 
 __all__ = ["course_pages", "page_warnings", "withheld_files"]
 
 _PAGE_OF_A_HANDOUT = re.compile(rf"{HANDOUTS}/[0-9][a-z]?(-[^/]*)?\.md")
 
 
-def course_pages(manifest: Manifest, course: Path | None) -> dict[str, bytes]:
+def course_pages(manifest: Manifest, course: Path | None, parts: Collection[str] = ()) -> dict[str, bytes]:
     """Returns the pages of the active `course` without comments, and the files that they link to, by path in the lab.
+
+    If `parts` are given, the pages of other parts are left out.
 
     Raises:
         UsageError: a file cannot be read, or a page is not UTF-8 or does not close a comment.
@@ -40,7 +42,7 @@ def course_pages(manifest: Manifest, course: Path | None) -> dict[str, bytes]:
     if course is None:
         return {}
     released = manifest.released()
-    available = _own_documents(course.parent)
+    available = [path for path in _own_documents(course.parent) if is_among(path, parts)]
     queue = [path for path in available if path in released or _is_page_of_a_handout(path)]
     pages = {}
     for path in queue:  # the loop appends the files that it finds links to
@@ -92,7 +94,9 @@ def page_warnings(manifest: Manifest, course: Path | None, tree: Collection[str]
 def withheld_files(manifest: Manifest, course: Path, tree: Collection[str]) -> list[str]:
     """Returns the course's files that seem meant for students, but are not in the lab with the paths `tree`."""
     used = {*course_pages(manifest, course), *(path for path in tree if path not in manifest.places)}
-    return [path for path in _meant_for_students(manifest, course.parent) if path not in used]
+    later_packages = {*PACKAGES} - {path.partition("/")[0] for path in tree}  # a small lab gets them with their parts
+    paths = _meant_for_students(manifest, course.parent)
+    return [path for path in paths if path not in used and path.partition("/")[0] not in later_packages]
 
 
 def _as_page_of_a_handout(path: str) -> str:

@@ -13,7 +13,7 @@ from __future__ import annotations
 
 import ast
 import re
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from fnmatch import fnmatchcase
 from pathlib import Path, PurePosixPath
@@ -24,6 +24,7 @@ from tester.base.text import some
 from tester.engine.run_inputs import MAY_READ_FILES, data_of_tests
 from tester.instructor.release.literal_calls import literal_arguments
 from tester.instructor.release.secret_tests import secret_code, without_secret_tests
+from tester.parts import is_among
 
 __all__ = ["StudentsData", "students_data"]
 
@@ -54,13 +55,16 @@ class StudentsData:
         ]
 
 
-def students_data() -> StudentsData:
-    """Sorts the data files of the active course. For the files of raftlab itself, release.toml decides."""
+def students_data(parts: Collection[str] = ()) -> StudentsData:
+    """Sorts the data files of the active course. For the files of raftlab itself, release.toml decides.
+
+    If `parts` are given, only the tests of these parts count as public.
+    """
     found = StudentsData()
     files = {path: file for path, file in data_of_tests() if file != material_root() / path}
     if not files:
         return found
-    public = [_public_strings(file) for file in course_files(LABS).values()]
+    public = [_public_strings(file) for path, file in course_files(LABS).items() if is_among(path, parts)]
     secret = _secret_strings()
     for path, file in files.items():
         if not path.startswith("tests/"):  # the course's folder also has the solutions, the grades and the secret

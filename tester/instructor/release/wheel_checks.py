@@ -13,6 +13,7 @@ from labrpc.errors import UsageError
 from tester.base.course_parts import files_of_tests
 from tester.base.material import LABS
 from tester.base.text import some
+from tester.course.update.changes import GIVEN_RAFT
 from tester.course.update.marker import MARKER, Marker, digest_of, read_marker
 from tester.course.update.students_wheel import Wheel
 from tester.engine.graded import secret_tests_in
@@ -43,7 +44,8 @@ def check_wheel(manifest: Manifest, wheel: Wheel, course: Path | None = None) ->
             f"{some(sorted(edited))} changed after the release; give --course, so that raftlab can check that the "
             "edits reveal no solution of your own parts"
         )
-    checked_before = own - edited.keys()  # these were checked when they were made
+    given = {file for file in marker.files if file.startswith(GIVEN_RAFT)}
+    checked_before = (own | given) - edited.keys()  # these were checked when they were made
     searched = without_published(course, files)
     wrong = [
         *leaks(secret_lines(manifest), {file: searched[file] for file in searched.keys() - checked_before}),

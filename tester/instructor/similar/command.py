@@ -11,6 +11,7 @@ from rich.console import Console
 from tester.course.commands import names, say, warn
 from tester.course.rules.course_rules import load_course
 from tester.instructor.course_defaults import with_course_defaults
+from tester.instructor.instructor_table import is_set
 from tester.instructor.similar import similar_export
 from tester.instructor.similar.similar_code import LEAST, comparisons, pairs_in
 from tester.instructor.term.facts import open_grading
@@ -77,7 +78,8 @@ def similar_command(
     The command compares the submissions separately for each part (assignment). It
     reads the part's package, such as raft/, and the modules that this package
     imports. It does not run any code. It ignores names, comments, layout,
-    constants, logging, the order of functions and the starter code.
+    constants, logging, the order of functions and the starter code. If your
+    course has given_raft = true, it ignores that Raft too, except in part 2.
 
     The comparison uses fingerprints. A fingerprint is a short sequence of
     consecutive statements from one submission. Statements are added to the
@@ -99,7 +101,7 @@ def similar_command(
     if course is not None:
         load_course(course)
     with open_grading(grades) as store:
-        found, notes = comparisons(store, names(parts), teams)
+        found, notes = comparisons(store, names(parts), teams, gives_raft=is_set(course, "given_raft"))
     commands = [] if export is None else similar_export.export(found, export)
     out = Console(highlight=False)
     for comparison in found:

@@ -29,9 +29,10 @@ from tester.instructor.similar.fingerprints import Function, Index, functions_in
 from tester.instructor.term.facts import Facts, stored_course
 from tester.instructor.term.matching import Matcher
 from tester.instructor.term.teams import read_teams, set_teams
-from tester.parts import LAB_PACKAGES, PACKAGES, course_folder, packages_of
+from tester.parts import LAB_PACKAGES, PACKAGES, course_folder, is_raft_part, packages_of
 
 __all__ = [
+    "GIVES_RAFT",
     "LEAST",
     "REFERENCE",
     "Comparison",
@@ -47,6 +48,8 @@ __all__ = [
 LEAST = 60
 """A pair is flagged if one submission contains at least this percentage of the other's fingerprints."""
 REFERENCE = "the reference"
+GIVES_RAFT = "given raft"
+"""The name of the stored fact that the course has `given_raft = true`."""
 
 _MIN_SHARED = 8
 """A pair is flagged only if it shares this many fingerprints, about 15 lines. Fewer may be a coincidence."""
@@ -98,7 +101,9 @@ class Pair:
     is_equal: bool
 
 
-def comparisons(store: Store, parts: Sequence[str], teams: Path | None = None) -> tuple[list[Comparison], list[str]]:
+def comparisons(
+    store: Store, parts: Sequence[str], teams: Path | None = None, *, gives_raft: bool = False
+) -> tuple[list[Comparison], list[str]]:
     """Collects the code to compare from the grading in `store`. Returns (comparisons, warnings).
 
     There is one comparison for each part. Parts share a comparison if they were graded on the same files of the same
@@ -107,6 +112,7 @@ def comparisons(store: Store, parts: Sequence[str], teams: Path | None = None) -
     Args:
         parts: the parts to compare; empty means all that were graded.
         teams: a file that lists who is in which team. It replaces the teams stored with the grading.
+        gives_raft: whether the course hands out a Raft, in case the grading has not recorded that.
 
     Raises:
         UsageError: a part was not graded, or the list of teams or the reference cannot be read.
@@ -121,6 +127,7 @@ def comparisons(store: Store, parts: Sequence[str], teams: Path | None = None) -
     titles = facts.roster.titles()
     if teams is not None:
         _replace_teams(facts, teams, parts or graded)
+    gives_raft = gives_raft or bool(store.fact(GIVES_RAFT))
     found: list[Comparison] = []
     notes = []
     for part in graded:
@@ -134,7 +141,11 @@ def comparisons(store: Store, parts: Sequence[str], teams: Path | None = None) -
             continue
         package = packages_of(part)[-1]
         submissions = _submissions_for(part, counted, titles)
-        _add_part(found, part, package, _works(submissions.values(), package, _teams_of(submissions, facts, part)))
+        works = _works(submissions.values(), package, _teams_of(submissions, facts, part))
+        given, reference = skeleton_and_reference(package)
+        if gives_raft and not is_raft_part(part):
+            given = {**given, **{f"given/{path}": code for path, code in skeleton_and_reference("raft")[1].items()}}
+        _add_part(found, Comparison((part,), package, works, given, reference))
     return found, notes
 
 
@@ -164,13 +175,13 @@ def _teams_of(keys: Iterable[str], facts: Facts, part: str) -> dict[int, str]:
     return {at: teams[key].name for at, key in enumerate(keys) if key in teams}
 
 
-def _add_part(found: list[Comparison], part: str, package: str, works: tuple[Work, ...]) -> None:
-    """Adds `part` to the comparison in `found` that has the same code, or else appends a new comparison."""
+def _add_part(found: list[Comparison], new: Comparison) -> None:
+    """Adds the part of `new` to the comparison in `found` that has the same code, or else appends `new`."""
     for at, other in enumerate(found):
-        if (other.package, other.works) == (package, works):
-            found[at] = replace(other, parts=(*other.parts, part))
+        if replace(other, parts=new.parts) == new:
+            found[at] = replace(other, parts=(*other.parts, *new.parts))
             return
-    found.append(Comparison((part,), package, works, *skeleton_and_reference(package)))
+    found.append(new)
 
 
 def pairs_in(comparison: Comparison, least: int = LEAST) -> tuple[list[Pair], list[str]]:

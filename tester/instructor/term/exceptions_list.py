@@ -12,7 +12,7 @@ from __future__ import annotations
 import functools
 import re
 from collections import defaultdict
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 from decimal import Decimal
 from pathlib import Path
 
@@ -32,7 +32,7 @@ from tester.instructor.term.old_teams import names_of_copies
 from tester.instructor.term.roster import Roster, Team
 from tester.parts import PARTS
 
-__all__ = ["apply_exceptions", "read_exceptions"]
+__all__ = ["apply_exceptions", "exceptions_beside", "extensions_in", "read_exceptions"]
 
 _FILES = ("exceptions.csv", "exceptions.xlsx")
 _PART = ("part", "parts")
@@ -46,7 +46,7 @@ def apply_exceptions(facts: Facts, course_file: Path | None, course: Course) -> 
 
     If there is no such file, the stored exceptions stay.
     """
-    path = _beside(course_file)
+    path = exceptions_beside(course_file)
     if path is None:
         kept = (
             "there is no exceptions.csv beside the --course file, so the exceptions that `tester grade` last used "
@@ -57,7 +57,7 @@ def apply_exceptions(facts: Facts, course_file: Path | None, course: Course) -> 
     return warnings
 
 
-def _beside(course: Path | None) -> Path | None:
+def exceptions_beside(course: Path | None) -> Path | None:
     """Returns the path of the exceptions file in the folder of the course file `course`, or None if there is none.
 
     Raises:
@@ -77,13 +77,24 @@ def read_exceptions(path: Path, course: Course, facts: Facts) -> tuple[Exception
     Raises:
         UsageError: the file cannot be read, a line is invalid, or two lines contradict each other.
     """
+    results = (_read(path, table, course, facts) for table in _tables(path))
+    return min(results, key=lambda result: len(result[1]))  # a wrong encoding gives more warnings about unknown names
 
+
+def extensions_in(path: Path, course: Course, part: str) -> list[Allowance]:
+    """Returns the extension in each row for `part`, whomever it names. Raises `UsageError` if one is unreadable."""
+    rows = [row for table in _tables(path) for row in table.rows if row.cells.get(EXTENSION)]
+    extensions = [
+        extension_in(row, [part], course, is_known=lambda _: True) for row in rows if part in _parts_in(row, course)
+    ]
+    return [Allowance(extension=days, until=until) for days, until in extensions]
+
+
+def _tables(path: Path) -> Iterable[Table]:
     def is_header(columns: Sequence[str]) -> bool:
         return all(not {*columns}.isdisjoint(names) for names in ((*WHO, *TEAM), _PART, _EFFECTS))
 
-    tables = read_tables(path, "the list", is_header, "name,part,extension,points,adjustment,reason")
-    results = (_read(path, table, course, facts) for table in tables)
-    return min(results, key=lambda result: len(result[1]))  # a wrong encoding gives more warnings about unknown names
+    return read_tables(path, "the list", is_header, "name,part,extension,points,adjustment,reason")
 
 
 def _read(path: Path, table: Table, course: Course, facts: Facts) -> tuple[Exceptions, list[str]]:

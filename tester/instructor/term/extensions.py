@@ -1,0 +1,53 @@
+"""Finds the extensions that a course has granted, without asking who has them. So it works before any grading."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from pathlib import Path
+
+from rich.console import Console
+
+from tester.course.rules.course_rules import Course
+from tester.course.rules.days_late import time_after
+from tester.course.runs.allowances import Allowance
+from tester.course.runs.grades_database import FILE, Store
+from tester.instructor.course_defaults import saved_list
+from tester.instructor.instructor_table import InstructorTable, path_in
+from tester.instructor.intake.late_list import read_late_lists
+from tester.instructor.term.exceptions_list import exceptions_beside, extensions_in
+from tester.instructor.term.facts import Facts
+
+__all__ = ["extended_deadlines"]
+
+
+def extended_deadlines(course: Path, rules: Course, part: str) -> Iterator[float]:
+    """Yields the deadline that each extension gives for `part`, in seconds since 1970.
+
+    `rules` must have only that part, with a due date.
+
+    Raises:
+        UsageError: a list or the results cannot be read.
+    """
+    due = rules.due[part].timestamp()
+    for allowance in (*_in_exceptions(course, rules, part), *_in_late_list(course, rules, part)):
+        yield allowance.until or time_after(due, allowance.extension, rules.timezone)
+
+
+def _in_exceptions(course: Path, rules: Course, part: str) -> list[Allowance]:
+    if path := exceptions_beside(course):
+        return extensions_in(path, rules, part)
+    results = path_in(course, "results")
+    if results is None or not (results / FILE).exists():
+        return []
+    with Store(results) as store:  # without the file, the exceptions that were last read still apply
+        return [by_part[part] for by_part in Facts.load(store).exceptions.values() if part in by_part]
+
+
+def _in_late_list(course: Path, rules: Course, part: str) -> Iterator[Allowance]:
+    table = InstructorTable(course)
+    path = table.value("submitted", [part], "") or saved_list(Console(quiet=True), table.default("submitted", part))
+    if path is None or not path.exists():
+        return
+    for _, arrival, _ in next(read_late_lists(path, rules)).lines:
+        yield Allowance(extension=arrival.extension, until=arrival.until)
+        yield Allowance(until=arrival.own_due)  # an extension that was granted in the course system
