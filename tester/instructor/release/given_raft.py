@@ -86,7 +86,7 @@ def _awaited(course: Path) -> str:
         return ""
     return (
         f"part {last.part} can be submitted on time until {last.shown(last.after())}, counting extensions, slip days "
-        "and the grace period; update the lab after that time"
+        "and the grace period; after that time, update the lab with --course"
     )
 
 

@@ -15,6 +15,7 @@ from labrpc.base.output_paths import DASH_HELP, STDOUT, check_writable, output_p
 from labrpc.errors import UsageError
 from tester.base.material import material_root
 from tester.clusters.run import Options, parse_seed
+from tester.engine.graded import graded_parts
 from tester.engine.nearest_code import nearest_code, own_code
 from tester.engine.pytest_command import run_pytest
 from tester.engine.run_spec import RunSpec
@@ -130,7 +131,12 @@ def _written_part(wanted: str | None, options: Options) -> str:
     if "kvraft/replicated_server.py" not in bundle.files.values():
         file_by_part["4A"] = ""
     if wanted is None:
-        wanted = "4B" if "4A" not in file_by_part else "2D" if "2D" not in file_by_part else "2B"
+        # Nobody writes the snapshots of 2D or 4B for a lab that lacks these parts.
+        in_lab = graded_parts()
+        if "4A" not in file_by_part and "4A" in in_lab:
+            wanted = "4B" if "4B" in in_lab else "4A"
+        else:
+            wanted = "2D" if "2D" not in file_by_part and "2D" in in_lab else "2B"
     part = wanted.upper()
     # The starter code has no stubs for parts 2C and 4B, which only extend earlier methods.
     needed = {"2C": "2B", "4B": "4A"}.get(part, part)

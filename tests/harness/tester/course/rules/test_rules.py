@@ -139,6 +139,14 @@ def test_a_mistake_is_told_with_the_keys_path(text, expected):
     assert expected in str(caught.value)
 
 
+@pytest.mark.parametrize(
+    "text", ['rules = ["in-order"]', "rules.in-order = false", "part.2A.points = 50", "test.test_idle.rules = []"]
+)
+def test_a_wish_that_has_no_key_is_answered_with_the_keys_that_exist(text):
+    with pytest.raises(UsageError, match=r"`risk_cost = 0`.*`points = 0`.*`of = 100`"):
+        course(text)
+
+
 def test_each_key_of_the_example_is_sent_back_to_its_place():
     example = tomllib.loads((ROOT / "docs/course.toml").read_text(encoding="utf-8"))
     for key in [*example["late"], *example.keys() - {"part", "test", "late"}]:

@@ -22,6 +22,7 @@ from tester.instructor.printing.pdf_files import Printout
 from tester.instructor.release.file_texts import FileTexts
 from tester.instructor.release.own_files import check_own_files
 from tester.instructor.release.release_rules import load_manifest
+from tester.instructor.release.tree_checks import leaks, secret_lines
 from tests.harness.conftest import ROOT
 from tests.harness.own_pytest import run_tester
 from tests.harness.tester.course.handed_in import make_folder
@@ -141,6 +142,45 @@ def test_no_private_text_reaches_students_or_git(course, monkeypatch):
     taken = subprocess.check_output(["git", "ls-files", "--others", "--exclude-standard"], text=True).splitlines()
     assert {"course.toml", "seeds.fingerprint"} < {*taken}
     assert [path for path in taken if path.startswith(("secret", "grades/", "autograder", "7A/upload"))] == []
+
+
+@pytest.mark.slow
+def test_a_small_lab_has_no_private_text_no_later_part_and_no_raft_before_its_time(course):
+    later_part = {
+        "docs/handouts/7b.md": b"# HUSH\n\n[slides](../slides.txt)",
+        "docs/handouts/2b-notes.md": b"# HUSH",
+        "docs/slides.txt": b"HUSH",
+        "later/__init__.py": SOLUTION.format(answer=1).replace("Client", "HUSH").encode(),
+        "tests/labs/test_7b_later.py": TESTS.format(part="7B").encode() + b"\nHUSH = lambda: open('later.json')\n",
+        "tests/labs/later.json": b"HUSH",
+    }
+    rules = """
+        part.7B = {title = "later", packages = ["later"]}
+        part.2A.due = 2090-10-01T23:59:00Z
+        instructor = {small_lab = true, given_raft = true}
+    """
+    make_folder(Path(), later_part | {"course.toml": (RULES + rules).encode()})
+    Path("docs/grading.md").write_text("# Ask us\n\n![a figure of another part](figures/raft_log.svg)")
+
+    release = succeed("release --wheel wheels")
+    succeed("handouts --no-pdf")
+
+    check_only_public("lab/**/*", "wheels/*", "handouts/**/*")
+    assert listed_in(release) == HANDED_OUT.keys()
+    assert [path for path in later_part if re.search(f"students do not get.*{path}", release)] == []
+    solution_lines = secret_lines(load_manifest(ROOT))
+    given = {
+        str(file): readable(file) for file in (*Path("lab").rglob("*"), *Path("wheels").iterdir()) if file.is_file()
+    }
+    assert leaks(solution_lines, given) == []
+    assert "is up to date" in succeed("update lab"), "what stays back is no difference from the course"
+
+    Path("course.toml").write_text(RULES + rules.replace("2090", "2020"))
+    succeed("release --force --wheel later-wheels")
+    check_only_public("lab/**/*", "later-wheels/*")
+    given = {file.as_posix(): readable(file) for file in Path("lab").rglob("*") if file.is_file()}
+    leaking_files = {leak.partition(":")[0] for leak in leaks(solution_lines, given)}
+    assert {Path(file).parent for file in leaking_files} == {Path("lab/given/raft")}
 
 
 @pytest.mark.exhaustive

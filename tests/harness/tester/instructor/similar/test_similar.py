@@ -22,7 +22,14 @@ from tester.course.runs.grades_database import Store
 from tester.course.submission.submission import Submission
 from tester.instructor.planted_changes import ChangedSolution
 from tester.instructor.similar.fingerprints import Index, functions_in
-from tester.instructor.similar.similar_code import REFERENCE, Comparison, comparisons, pairs_in, similar_line
+from tester.instructor.similar.similar_code import (
+    GIVES_RAFT,
+    REFERENCE,
+    Comparison,
+    comparisons,
+    pairs_in,
+    similar_line,
+)
 from tester.instructor.similar.similar_export import export
 from tests.harness.conftest import ROOT
 from tests.harness.tester.course.made_up import a_rule
@@ -65,6 +72,17 @@ def compared(folder: Path, students, parts=("2A",), teams: Path | None = None, *
 
 def flagged(comparison: Comparison) -> list[tuple[str, str, bool]]:
     return [(pair.first, pair.second, pair.is_equal) for pair in pairs_in(comparison)[0]]
+
+
+@pytest.mark.parametrize("is_given", [False, True])
+def test_a_given_raft_is_flagged_only_in_part_2(tmp_path, is_given):
+    given = {path: (ROOT / path).read_bytes() for path in ("raft/raft.py", "raft/log.py", "raft/rules.py")}
+    pasted = {**given, "kvraft/consensus.py": given["raft/raft.py"]}
+    with stored(tmp_path, {"ann": pasted, "bo": pasted | {"raft/notes.py": b""}}, ("2D", "3B")) as store:
+        store.set_fact(GIVES_RAFT, "true" if is_given else "")
+        (of_2d, of_3b), _ = comparisons(store, [])
+    assert {pair[:2] for pair in flagged(of_2d)} == {("ann", "bo"), ("ann", REFERENCE), ("bo", REFERENCE)}
+    assert flagged(of_3b) == ([] if is_given else [("ann", "bo", True)])
 
 
 def disguised(source: bytes) -> bytes:

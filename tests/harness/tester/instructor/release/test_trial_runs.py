@@ -1,0 +1,103 @@
+"""The commands that hand out a course's own tests run them once, and warn of those that do not pass."""
+
+from __future__ import annotations
+
+import io
+import shutil
+from pathlib import Path
+
+import pytest
+from rich.console import Console
+
+from tester.base.course_parts import use_course
+from tester.clusters import options
+from tester.instructor.release import trial_runs
+from tests.harness.own_pytest import run_tester
+from tests.harness.tester.course.handed_in import make_folder
+from tests.harness.tester.instructor.echo_course import echo_course
+
+HEAD = """\
+import sys
+import pytest
+from tester.testing import part
+
+@part("2B", points=1)
+def test_public(raft_cluster):
+    raft_cluster(servers=3).one_leader()
+
+@pytest.mark.secret
+@part("2B", points=1)
+def test_ours(raft_cluster):
+    cluster = raft_cluster(servers=3)
+"""
+PLACE = "(tests/labs/test_2b_ours.py:13)"
+
+
+@pytest.fixture(autouse=True)
+def folder(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    yield
+    use_course(None)
+
+
+def add_test(statement: str) -> None:
+    files = {"course.toml": "", "secret": "0123456789abcdef", "tests/labs/test_2b_ours.py": f"{HEAD}    {statement}\n"}
+    make_folder(Path(), {path: text.encode() for path, text in files.items()})
+
+
+def tried() -> str:
+    printed = io.StringIO()
+    use_course(Path("course.toml"))
+    trial_runs.try_own_tests(Console(file=printed), Path("course.toml"))
+    return printed.getvalue()
+
+
+@pytest.mark.parametrize(
+    ("statement", "expected"),
+    [
+        ("cluster.current_leader()", f"crashed on the solution {PLACE}: AttributeError: 'RaftCluster' object has no"),
+        ("sys.exit(3)", f"crashed on the solution {PLACE}: SystemExit: 3"),
+        ("assert cluster.one_leader() == 7, 'not server 7'", f"failed on the solution {PLACE}: not server 7"),
+        ("pytest.skip('no time')", "skipped itself on the solution: no time"),
+    ],
+    ids=["a crash", "an exit", "a failure", "a skip"],
+)
+def test_a_secret_test_that_does_not_pass_is_named_with_its_error(statement, expected, monkeypatch):
+    monkeypatch.setattr(options, "shared_fork_server", pytest.fail)  # so no sandbox is needed
+    add_test(statement)
+    printed = tried()
+    assert f"your test test_ours {expected}" in printed
+    assert "test_public" not in printed
+    assert "1 of 2" in printed
+
+
+@pytest.mark.slow
+def test_a_test_that_never_ends_is_stopped(monkeypatch):
+    monkeypatch.setattr(trial_runs, "_WALL_S", 0.5)
+    add_test("while True: cluster.sleep(1)")
+    assert "test_ours failed on the solution" in tried()
+
+
+def test_the_courses_own_raft_is_the_solution():
+    add_test("cluster.one_leader()")
+    assert "2 of 2" in tried()
+    make_folder(Path(), {"raft/__init__.py": b"raise ValueError('our Raft')"})
+    assert "our Raft" in tried()
+
+
+def test_a_part_of_the_course_runs_on_its_package_if_there_is_one():
+    echo_course(Path())
+    assert "4 of 4" in tried()
+    shutil.rmtree("echo")
+    code, printed = run_tester("gradescope")
+    assert (code, "test_7A_answers was not run, because there is no solution" in printed) == (0, True)
+
+
+@pytest.mark.slow
+def test_each_command_warns_and_still_does_its_work():
+    add_test("cluster.current_leader()")
+    for line in ("release", "update lab --course course.toml", "gradescope"):
+        code, printed = run_tester(*line.split())
+        assert (code, printed.count("test_ours crashed")) == (0, 1), printed
+    assert Path("lab/tests/labs/test_2b_ours.py").exists()
+    assert Path("autograder.zip").exists()
