@@ -144,7 +144,7 @@ def test_no_private_text_reaches_students_or_git(course, monkeypatch):
     assert [path for path in taken if path.startswith(("secret", "grades/", "autograder", "7A/upload"))] == []
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 def test_a_small_lab_has_no_private_text_no_later_part_and_no_raft_before_its_time(course):
     later_part = {
         "docs/handouts/7b.md": b"# HUSH\n\n[slides](../slides.txt)",
