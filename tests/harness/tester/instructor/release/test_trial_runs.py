@@ -4,6 +4,8 @@ from __future__ import annotations
 
 import io
 import shutil
+import subprocess
+import sys
 from pathlib import Path
 
 import pytest
@@ -91,6 +93,17 @@ def test_a_part_of_the_course_runs_on_its_package_if_there_is_one():
     shutil.rmtree("echo")
     code, printed = run_tester("gradescope")
     assert (code, "test_7A_answers was not run, because there is no solution" in printed) == (0, True)
+
+
+@pytest.mark.slow
+def test_what_a_test_prints_stays_out_of_an_archive_on_the_standard_output():
+    add_test("print('printed later')")
+    test_file = Path("tests/labs/test_2b_ours.py")
+    test_file.write_text(test_file.read_text().replace("    cluster =", "    print('printed first')\n    cluster ="))
+    done = subprocess.run([sys.executable, "-m", "tester", "gradescope", "--out", "-"], capture_output=True, check=True)
+    assert done.stdout.startswith(b"PK")
+    assert b"printed first\n" not in done.stdout
+    assert b"printed later\n" not in done.stdout
 
 
 @pytest.mark.slow
