@@ -17,6 +17,7 @@ from typing import Any
 from zoneinfo import ZoneInfo
 
 import pytest
+from packaging.utils import canonicalize_name
 from typer.testing import CliRunner
 
 from labrpc.errors import UsageError
@@ -173,8 +174,9 @@ def test_what_is_installed_has_an_exact_version(inputs: tuple[Path, Path]) -> No
         needed = archive.read("requirements.txt").decode().split()
         pinned = archive.read("raftlab/constraints.txt").decode()
     assert len(needed) > 5
+    names = {canonicalize_name(line.partition("==")[0]) for line in pinned.splitlines() if "==" in line}
     for each in needed:
-        assert f"\n{re.split('[<>=]', each)[0]}==" in pinned
+        assert canonicalize_name(re.split("[<>=]", each)[0]) in names
 
 
 PYTHON = """#!/bin/sh

@@ -238,6 +238,7 @@ def test_the_command_has_the_students_commands_only(lab, helps):
         "shrink",
         "replay",
         "play",
+        "scenario",
         "failures",
         "timeline",
         "export",
