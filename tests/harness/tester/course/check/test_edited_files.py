@@ -71,7 +71,7 @@ def test_a_lab_without_a_history_is_restored_from_a_fresh_copy(lab, monkeypatch,
     fresh = shutil.copytree(lab, tmp_path_factory.mktemp("fresh") / "lab")
     Path(TEST).write_text("edited = 1")
     assert (follow_the_advice(lab)[0], edited_files(lab)) == (2, [TEST])
-    monkeypatch.setattr("tester.course.check.edited_files.HARNESS_ROOT", fresh)
+    monkeypatch.setattr("tester.course.update.current_release.LAB", fresh)
     assert (follow_the_advice(lab)[0], edited_files(lab)) == (0, [])
 
 
