@@ -62,7 +62,8 @@ def finished_lab(tree: Path) -> Path:
         shutil.copytree(ROOT / name, tree / name, ignore=shutil.ignore_patterns("__pycache__", "_build"))
     for name in ("labrpc", "tester"):
         (tree / name).symlink_to(ROOT / name)
-    shutil.copy(ROOT / "pyproject.toml", tree)
+    for name in ("pyproject.toml", "tests/scenario.py"):
+        shutil.copy(ROOT / name, tree / name)
     return tree
 
 
