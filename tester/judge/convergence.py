@@ -50,8 +50,9 @@ class Convergence(Check):
         # The term of a pre-vote does not count, nor does one that was lost in a crash.
         term = max(self.servers[name].sent_term for name in self._names)
         appends = [append for append in self._answered.values() if append.term == term and append.message.sent >= since]
-        if self.trace.has_own_messages and len(appends) < self.size - 1:
-            return None  # its heartbeats may be among those messages
+        if len(appends) < self.size - 1 and (method := self.trace.own_messages.sent_since(since)):
+            self.skip(f"{method} may serve as the leader's heartbeat", CONVERGES)
+            return None
         if not appends:
             return self._no_leader(term, waited)
         return self._lagging_server(term, appends, waited)

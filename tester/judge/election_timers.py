@@ -120,14 +120,8 @@ class ElectionTimers(Check):
         """server -> the event of the latest vote request that it has refused."""
         self._boots: dict[str, int] = {}
         """server -> the event of its latest start."""
-        self._has_pre_votes = False
         self.judges = True
         """False once a storm has disturbed the timers. An election may then seem to start at any time."""
-
-    @property
-    def _is_as_in_the_paper(self) -> bool:
-        """Whether servers use only the paper's messages. A custom one might start an election at once."""
-        return not self._has_pre_votes and not self.trace.has_own_messages
 
     def on_host(self, server: str, event: Booted | Stopped | Saving | Saved) -> None:
         self._delays.on_host(server, event)
@@ -155,8 +149,7 @@ class ElectionTimers(Check):
 
     def on_vote(self, vote: Vote) -> None:
         self._delays.on_request(vote)
-        self._has_pre_votes |= vote.is_pre_vote
-        if not self._is_as_in_the_paper:
+        if vote.is_pre_vote:
             return
         request, since = vote.message, self._delays.waiting_since(vote.message)
         last = self._candidacies.get(request.source) or _Candidacy(0, 0, 0, set())
@@ -179,6 +172,9 @@ class ElectionTimers(Check):
         """
         name, now = vote.message.source, vote.message.sent
         server = self.servers[name]
+        if cause := self.trace.own_messages.deciding_elections_of(name):
+            self.skip(f"{cause} can start an election at any time", TIMER_RESET, NEW_TIMEOUT, STARTS_AS_FOLLOWER)
+            return
 
         def check(rule: Rule, since: int, least: int, why: str, **facts: Any) -> None:
             if now - since < least and self.judges:
@@ -250,7 +246,7 @@ class ElectionTimers(Check):
         """
         now = self.now
         found = {server: since for server in servers if now - (since := self._idle_since(str(server))) > _OVERDUE_NS}
-        if not found or not self._is_as_in_the_paper:
+        if not found or self.trace.own_messages.sent_since(0):  # such messages may decide who becomes a candidate
             return [], ""
         if best in found:
             found = {best: found[best]}
@@ -296,7 +292,7 @@ class ElectionTimers(Check):
         return ""
 
     def _idle_since(self, name: str) -> int:
-        """Returns the last time at which the server started an election, led, booted, resumed or reset its timer."""
+        """Returns the last time at which the server asked for votes, led, booted, resumed or reset its timer."""
         server, reset, candidacy = self.servers[name], self._resets.get(name), self._candidacies.get(name)
-        since = reset.at if reset else 0, candidacy.seen if candidacy else 0
+        since = reset.at if reset else 0, candidacy.seen if candidacy else 0, self.trace.own_messages.pre_voted_at(name)
         return max(server.led.last_sent_at, server.booted_at, server.resumed_at, *since)

@@ -22,6 +22,7 @@ class RaftGroup:
         self.prefix = name and f"{name}."
         self.trace = RaftTrace(size, self.prefix, coordinator.warnings.append)
         self.trace.follow(coordinator.journal)
+        self.reason_by_skipped_rule: dict[str, str] = {}
 
 
 class Check(TraceListener):
@@ -81,6 +82,11 @@ class Check(TraceListener):
         if not self._has_warned:
             self._has_warned, group = True, self._group
             group.coordinator.warnings.append(f"{group.name and f'in group {group.name}, '}{text}")
+
+    def skip(self, reason: str, *rules: Rule) -> None:
+        """Records that the solution's design has kept the check from applying `rules`, for `pytest -v`."""
+        for rule in rules:
+            self._group.reason_by_skipped_rule.setdefault(rule.name, reason)
 
     def rival_of(self, vote: Vote, voter: str) -> int | None:
         """Returns a rival candidate that would get a second vote from `voter` if `voter` crashed now, or None.

@@ -55,6 +55,7 @@ class RaftJudge:
         self._probe.are_saves_due = scope is not None and scope.requires(ENTRIES_SAVED)
         raft = RaftGroup(coordinator, self._probe, size, group)
         self.group, self.trace = group, raft.trace
+        self.reason_by_skipped_rule = raft.reason_by_skipped_rule
         self.elections, self.following, self.timers = Elections(raft), Following(raft), ElectionTimers(raft)
         self.applied = AppliedLogs(raft, opaque_snapshots=opaque_snapshots)
         # If one event breaks several rules, the first check gives the verdict.

@@ -24,6 +24,7 @@ __all__ = [
     "Snapshot",
     "Vote",
     "exchange_of",
+    "is_pre_vote",
     "pre_vote_term",
     "senders_term",
     "term_of",
@@ -67,8 +68,9 @@ class Vote(Exchange):
         self.is_whole = fields.keys() >= _VOTE_FIELDS and type(candidate) is int
         self.candidate, self.last_index, self.last_term = _int(candidate), _int(index), _int(last_term)
         self.offers_log = type(index) is int and type(last_term) is int
-        self.knows_pre_votes = "pre_vote" in fields
         self.is_pre_vote = bool(fields.get("pre_vote"))
+        self.has_unclear_flag = self.is_pre_vote and fields["pre_vote"] != 1
+        """Whether `pre_vote` has a value such as "no", so that the request may be a real one after all."""
         self.has_extra_values = any(map(fields.get, fields.keys() - _VOTE_FIELDS))
         """Whether a field that the student has added is set to a true value."""
 
@@ -173,12 +175,15 @@ def term_of(message: Message) -> int:
     return term if type(term) is int else -1
 
 
-def pre_vote_term(message: Message) -> int:
-    """Returns the term for which `message` requests a pre-vote, or 0 if it is not a pre-vote request.
+def is_pre_vote(message: Message) -> bool:
+    """Whether the name of its RPC, or its `pre_vote` flag, shows that `message` belongs to a pre-vote."""
+    has_flag = isinstance(message.body, Record) and bool(message.body.fields.get("pre_vote"))
+    return has_flag or "prevote" in message.method.lower().replace("_", "")
 
-    A pre-vote is recognized by its `pre_vote` flag or by the name of its RPC.
-    """
-    if message.reply_to or message.body is None or not (message.body.fields.get("pre_vote") or _is_pre_vote(message)):
+
+def pre_vote_term(message: Message) -> int:
+    """Returns the term for which `message` requests a pre-vote, or 0 if it is not a pre-vote request."""
+    if message.reply_to or message.body is None or not is_pre_vote(message):
         return 0
     return max((_int(value) for name, value in message.body.fields.items() if "term" in name), default=0)
 
@@ -191,13 +196,9 @@ def senders_term(message: Message, term: int, exchange: Exchange | None) -> int:
     """
     if exchange is not None and not exchange.is_pre_vote:
         return term
-    may_repeat = message.method == VOTE or _is_pre_vote(message)
+    may_repeat = message.method == VOTE or is_pre_vote(message)
     is_grant = any(value is True for name, value in message.body.fields.items() if name != "pre_vote")
     return term if message.reply_to and not (may_repeat and is_grant) else -1
-
-
-def _is_pre_vote(message: Message) -> bool:
-    return "prevote" in message.method.lower().replace("_", "")
 
 
 def _entry_term(entry: Any) -> int:

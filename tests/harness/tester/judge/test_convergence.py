@@ -59,6 +59,16 @@ def test_a_missing_heartbeat_may_be_among_a_rafts_own_messages():
     wire.heartbeats(1)
     wire.send(0, 2, "ping", term=5)
     assert wire.check.lack(0) is None
+    assert list(wire.group.reason_by_skipped_rule) == [CONVERGES.name]
+
+
+@pytest.mark.parametrize(("method", "age"), [("pre_vote", 0), ("ping", 1)], ids=["a pre-vote", "an earlier message"])
+def test_a_message_that_cannot_be_a_heartbeat_excuses_nothing(method, age):
+    wire = Wire()
+    wire.send(0, 2, method, term=5)
+    wire.now += age
+    wire.heartbeats(1)
+    assert_breaks(wire.check.lack(wire.now), CONVERGES, 2)
 
 
 def test_a_raft_with_messages_of_its_own_is_judged_if_all_answer_heartbeats():

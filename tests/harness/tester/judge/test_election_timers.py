@@ -405,6 +405,15 @@ def test_nobody_is_overdue_where_messages_may_say_when_to_stand():
     assert wire.rules.who_is_overdue([0, 1, 2]) == ([], "")
 
 
+def test_a_pre_vote_excuses_only_its_servers_and_only_for_a_while():
+    wire = Wire()
+    wire.wait(4_000)
+    wire.send(0, 1, "pre_vote", term=5)
+    assert wire.rules.who_is_overdue([0, 1, 2])[0] == [2]
+    wire.wait(4_000)
+    assert wire.rules.who_is_overdue([0, 1, 2])[0] == [0, 1, 2]
+
+
 def test_who_never_hears_its_leader_is_named():
     wire = Wire()
     wire.hear(1, 0, 5)

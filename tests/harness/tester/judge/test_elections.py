@@ -32,7 +32,7 @@ class Wire(RaftWire):
         self.saved = saved
         self.rules = self.judge(TermsSaved, VotesSaved, Elections)
         if not paper_only:  # most tests have leaders without the votes that they need
-            self.send(0, 1, "vote_in_another_way", term=1)
+            self.send(0, 1, "request_vote", term=0, ballot="of another shape")
 
     def rival_that_wins(self, voter: int, candidate: int, args: Record, leader: int | None) -> int | None:
         return None if self.saved else next(n for n in range(5) if n not in (voter, candidate, leader))

@@ -47,6 +47,47 @@ def test_votes_are_counted_only_if_the_judge_can_read_them(asked, answered, brok
     assert wire.broken == broken
 
 
+def own_rpc(method, asked, answered):
+    return lambda wire: wire.reply(wire.send(0, 1, method, **asked), **answered)
+
+
+@pytest.mark.parametrize(
+    ("exchange", "is_counted"),
+    [
+        pytest.param(own_rpc("pre_vote", {"term": 5}, {"term": 5, "ok": True}), True, id="a pre-vote"),
+        pytest.param(lambda wire: wire.votes(1, 0, 5, pre_vote=True), True, id="a pre-vote with a flag"),
+        pytest.param(own_rpc("poll", {"term": 5}, {"term": 4, "ok": True}), True, id="a reply of an older term"),
+        pytest.param(lambda wire: wire.send(1, 2, "hello", term=5), True, id="a message to another server"),
+        pytest.param(own_rpc("poll", {"term": 5}, {"term": 5, "ok": True}), False, id="a reply of its term"),
+        pytest.param(own_rpc("poll", {}, {"ok": True}), False, id="a reply without a term"),
+        pytest.param(lambda wire: wire.send(1, 0, "elect", term=5), False, id="a request of its term"),
+    ],
+)
+def test_only_a_message_that_could_carry_a_vote_ends_the_count(exchange, is_counted):
+    wire = ListingWire(Elections, servers=3)
+    wire.ask_vote(0, 2, 5)
+    exchange(wire)
+    wire.entries(0, 1, 5, (0, 0))
+    assert wire.broken == ([MAJORITY] if is_counted else [])
+    assert (MAJORITY.name in wire.group.reason_by_skipped_rule) != is_counted
+
+
+@pytest.mark.parametrize("method", ["poll", "pre_vote"])
+def test_an_election_without_the_papers_request_is_not_counted(method):
+    wire = ListingWire(Elections, servers=3)
+    own_rpc(method, {"term": 5}, {"term": 4, "ok": True})(wire)
+    wire.entries(0, 1, 5, (0, 0))
+    assert wire.broken == []
+
+
+def test_pre_votes_do_not_replace_the_votes_of_a_raft_that_has_both():
+    wire = ListingWire(Elections, servers=3)
+    wire.ask_vote(2, 1, 4)
+    own_rpc("pre_vote", {"term": 5}, {"term": 4, "ok": True})(wire)
+    wire.entries(0, 1, 5, (0, 0))
+    assert wire.broken == [MAJORITY]
+
+
 @pytest.mark.parametrize("is_whole", [True, False])
 def test_a_request_with_other_fields_may_announce_a_vote_and_is_no_candidacy(is_whole):
     wire = ListingWire(Elections)
@@ -120,7 +161,7 @@ def test_a_group_is_judged_by_its_own_raft_messages_only(prefix, service, has_le
     payload = encode(Record("Message", {"term": 5}))
     wire.observe(Sent(wire.now, 1, 0, f"{prefix}0", 1, f"{prefix}1", f"{service}.append_entries", payload))
     assert (bool(group.trace.leaders), group.trace.newest_term) == (has_leader, 5 if has_leader else 0)
-    assert not group.trace.has_own_messages
+    assert not group.trace.own_messages.involving("0")
 
 
 # ------------------------------------------------------------------ the election restriction
