@@ -14,7 +14,7 @@ from tester.base.course_parts import course_races, course_risk_cost
 from tester.base.text import listed, some, wrapped_lines
 from tester.engine.risks import cost_sentence, is_only_risk
 from tester.judge.data_races import NO_RACE
-from tester.plugin import next_steps, points, unproven_passes
+from tester.plugin import left_out, next_steps, points, unproven_passes
 from tester.plugin.last_screen import LastScreen, Opening
 from tester.plugin.longrepr import Longrepr
 from tester.plugin.options import SETTINGS
@@ -91,6 +91,7 @@ class Summary:
 
     def write(self) -> None:
         reporter = self._reporter
+        self._write(left_out.summary([*reporter.stats.get("passed", ()), *reporter.stats.get("failed", ())]))
         self._write(self._failures())
         properties = (pair for report in reporter.stats.get("passed", ()) for pair in report.user_properties)
         for line in unproven_passes.warning(properties, self._columns):

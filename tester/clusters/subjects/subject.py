@@ -101,4 +101,5 @@ class Topics(NamedTuple):
                 )
             subject.demand(cluster)
         for situation in self.situations:
-            situation.play(run)
+            if missed_step := situation.play(run):
+                run.missed_situations.append((situation.action, missed_step))
