@@ -76,7 +76,7 @@ class HeldMessages:
         rpcs.dispatch = dispatch
 
     def deliver(self, flight: Flight) -> None:
-        self._take(flight)
+        self.forget(flight)
         self._coordinator.clock.at(self._coordinator.clock.now, flight.action, *flight.args)
 
     def double(self, flight: Flight) -> Flight:
@@ -86,5 +86,6 @@ class HeldMessages:
         self.held.append(flight._replace(sequence=self._next_sequence()))
         return self.held[-1]
 
-    def _take(self, flight: Flight) -> None:
+    def forget(self, flight: Flight) -> None:
+        """Stops holding this copy of the message, without delivering it or letting its call fail."""
         self.held = [other for other in self.held if other.sequence != flight.sequence]

@@ -27,16 +27,16 @@ class InFlight(HeldMessages):
 
     def hold(self, flight: Flight) -> None:
         """Holds the message back until `deliver` is called for it."""
-        self._take(flight)
+        self.forget(flight)
         self.held.append(flight)
 
     def drop(self, flight: Flight) -> None:
-        self._take(flight)
+        self.forget(flight)
         if not flight.is_reply:
             flight.rpc.copies -= 1
         if all(other.message != flight.message for other in self.all()) and (flight.is_reply or not flight.rpc.arrived):
             self._coordinator.rpcs.drop(flight.rpc, flight.message, "lost")
 
-    def _take(self, flight: Flight) -> None:
-        super()._take(flight)
+    def forget(self, flight: Flight) -> None:
+        super().forget(flight)
         self._clock.cancel(flight.sequence)

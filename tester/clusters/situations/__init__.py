@@ -10,6 +10,7 @@ that the script does not work on that design.
 
     situation.py, stage.py        run a script, and provide its moves
     witness.py                    records what the servers have answered, for the aims
+    pre_votes.py                  recognizes the messages of a pre-vote
     holds.py                      holds a thread at each of its locks in turn
     services.py                   the moves for the counter and the store
     votes.py, logs.py, commits.py, snapshots.py, races.py      the scripts for Raft

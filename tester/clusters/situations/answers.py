@@ -11,8 +11,11 @@ from tester.judge.trace.raft_exchanges import VOTE
 
 __all__ = ["delayed_get_state", "repeated_vote_request", "rival_asks_the_leader"]
 
-_PAUSE = 1.0
-"""Seconds for which a call to `get_state` is paused. The script's next election ends within this time."""
+_PAUSES = 1.0, 8.0
+"""Seconds for which a call to `get_state` is paused, so that the script's next election ends within this time.
+
+The longer pause is needed only if voters ignore candidates until they have missed their leader for a while (§6).
+"""
 _PAUSED_CALLS = 24
 """Each call is paused at a step of its own choice. These choices include each of the first 13 steps of a call."""
 _CALL_TIME = 0.00001
@@ -32,7 +35,7 @@ def rival_asks_the_leader(stage: Stage) -> None:
     """Checks that the leader's handler returns, because a caller without a timeout would wait forever."""
     cluster = stage.cluster
     stage.campaign(1, [0], requests(HOLD, VOTE))
-    stage.elect(0, [2])
+    stage.elect_at_once(0, [2])
     stage.turn(0, [1, 2])
     for follower in (1, 2):  # the time limit of a handler applies only while no clock is slow
         set_slow(cluster, follower, False)
@@ -45,13 +48,17 @@ def rival_asks_the_leader(stage: Stage) -> None:
 def delayed_get_state(stage: Stage) -> None:
     """Checks that the term and the role describe the same moment, whichever of the two is read first."""
     if stage.cluster.coordinator.clock.is_real:
-        raise NotReached("a real thread cannot be held")
+        raise NotReached("a thread is paused, which needs the virtual clock")
     _replace_the_leader(stage, 1)
-    for new_leader in (0, 1):
-        calls = _begin_paused_calls(stage)
-        _replace_the_leader(stage, new_leader)
-        stage.aim("a call is paused while its server's role changes", not all(call.done for call in calls))
-        _finish_calls(stage, calls)
+    aim = "a call is paused while its server's role changes"
+    for pause in _PAUSES:
+        for new_leader in (0, 1):
+            calls = _begin_paused_calls(stage, pause)
+            _replace_the_leader(stage, new_leader)
+            stage.aim(aim, not all(call.done for call in calls))
+            _finish_calls(stage, calls)
+        if stage.is_reached_by_aim[aim]:
+            return
 
 
 def _replace_the_leader(stage: Stage, new_leader: int) -> None:
@@ -59,12 +66,12 @@ def _replace_the_leader(stage: Stage, new_leader: int) -> None:
     stage.send(range(3), rounds=1)  # this shows the judge who has won the term
 
 
-def _begin_paused_calls(stage: Stage) -> list[Task]:
+def _begin_paused_calls(stage: Stage, seconds: float) -> list[Task]:
     """Calls `get_state` on server 0 many times, and pauses each call at a step at which it holds no lock."""
     cluster = stage.cluster
     calls = []
     for choice in range(_PAUSED_CALLS):
-        cluster.coordinator.disturb("0", "race", _PAUSE, choice)
+        cluster.coordinator.disturb("0", "race", seconds, choice)
         calls.append(cluster.spawn(cluster.server(0).get_state))
         cluster.sleep(_CALL_TIME)
     cluster.coordinator.disturb("0", "race", 0)

@@ -7,18 +7,19 @@
         hold.release()          the thread goes on with what it has read before
 
 A place is a point just before a thread takes a lock, or just after it has released one. The host finds the places
-while the code runs, so the scripts do not depend on the names of the solution's functions.
+while the code runs, so the scripts do not depend on the names of the solution's functions. The host also
+remembers them, so a script whose round has gone wrong can begin again, and then tries the remaining places.
 """
 
 from __future__ import annotations
 
 import contextlib
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 
 from labrpc.wire.journal import Annotated
 from tester.clusters.situations.stage import NotReached, Stage
 
-__all__ = ["Hold", "each_place"]
+__all__ = ["Hold", "each_place", "play_all_rounds"]
 
 _MOST_PLACES = 24
 """A script is repeated for at most this many places."""
@@ -31,22 +32,25 @@ class Hold:
 
     def __init__(self, stage: Stage, package: str, seconds: float) -> None:
         self._coordinator, self._judge = stage.cluster.coordinator, stage.cluster.rafts[0]
-        self._package, self._seconds = package, seconds
+        self._stage, self._package, self._seconds = stage, package, seconds
         self._is_catching = False
         self.has_caught = False
         self._coordinator.journal.subscribe(self._on_note, [Annotated])
 
     def _on_note(self, note: Annotated) -> None:
-        if self._is_catching and note.tag == "stall":
+        if self._is_catching and note.tag == "stall" and not self.has_caught:
             self.has_caught = True
+            self._stage.tried_places += 1
 
     @contextlib.contextmanager
     def catching(self) -> Iterator[None]:
         """Holds the first thread that reaches a new place during the block."""
         self._is_catching = True
         self._coordinator.disturb("0", "hold", self._seconds, package=self._package)
-        yield
-        self._is_catching = False
+        try:
+            yield
+        finally:
+            self._is_catching = False
         if not self.has_caught:
             self._coordinator.disturb("0", "hold", 0)
 
@@ -66,10 +70,27 @@ def each_place(stage: Stage, *, package: str = "", seconds: float = _UNTIL_RELEA
         seconds: how long a thread waits if it is not released.
     """
     if stage.cluster.coordinator.clock.is_real:
-        raise NotReached("a real thread cannot be held")
-    for _ in range(_MOST_PLACES):
+        raise NotReached("a thread is paused, which needs the virtual clock")
+    while stage.tried_places < _MOST_PLACES:
         hold = Hold(stage, package, seconds)
         yield hold
         if not hold.has_caught:
             return
     stage.aim("every place is tried", False)
+
+
+def play_all_rounds(stage: Stage, script: Callable[[Stage], None]) -> None:
+    """Plays `script`. If a step is not reached, begins the script again for as long as that finds new places.
+
+    Raises:
+        NotReached: a step was not reached, and the script has held no thread since it last began.
+    """
+    while True:
+        earlier_places = stage.tried_places
+        try:
+            return script(stage)
+        except NotReached as missed:
+            if stage.tried_places == earlier_places:
+                raise
+            stage.aim(str(missed), False)
+            stage.cluster.coordinator.disturb("0", "hold", 0)

@@ -259,4 +259,6 @@ class StoreService(Service):
 
 def service_on(stage: Stage) -> Service:
     """Returns the moves for the service that runs on the stage's cluster."""
-    return CounterService(stage) if isinstance(stage.cluster, RSMCluster) else StoreService(stage)
+    if not isinstance(stage.service, Service):
+        stage.service = CounterService(stage) if isinstance(stage.cluster, RSMCluster) else StoreService(stage)
+    return stage.service

@@ -31,7 +31,7 @@ def _has_snapshot(stage: Stage, server: int) -> bool:
 
 
 def _await_snapshot(stage: Stage, *servers: int) -> None:
-    stage.until(lambda: all(_has_snapshot(stage, server) for server in servers), "a snapshot")
+    stage.until(lambda: all(_has_snapshot(stage, server) for server in servers), "a snapshot is taken")
 
 
 def _lead_for(stage: Stage, leader: int, to: Iterable[int], entries: int) -> None:
@@ -50,6 +50,7 @@ def snapshot_of_a_prefix(stage: Stage) -> None:
     stage.send(range(5), rounds=1)
     stage.keep_alone(SNAPSHOT_AT - stage.no_ops)
     stage.replicate(4, SNAPSHOT_AT, stage.acknowledgements(DROP, 1))
+    stage.stand_early(4)
     index = stage.keep_alone(2)
     has_entries = stage.replicate(1, index, stage.acknowledgements(DROP, 1))
     stage.aim("the follower has entries after the snapshot", has_entries)
@@ -225,6 +226,7 @@ def empty_logs(stage: Stage) -> None:
     """Checks that the snapshot's index and term stand in for the last entry, before and after a restart."""
     _lead_for(stage, 0, [1, 2, 4], SNAPSHOT_AT - 1)
     stage.send([4], rounds=1)
+    stage.stand_early(4)
     stage.commit([1, 2])
     _await_snapshot(stage, 0, 1, 2)
     stage.turn(0, [3])

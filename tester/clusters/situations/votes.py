@@ -17,7 +17,7 @@ def rival_candidates(stage: Stage) -> None:
         stage.spread_no_op([0, 1, 2])
     for loser in (1, 2):
         stage.campaign(loser, range(5), requests(HOLD, VOTE))
-    stage.elect(0, [3, 4])
+    stage.elect_at_once(0, [3, 4])
     stage.aim("three candidates share a term", stage.shown_term(0) == stage.shown_term(1) == stage.shown_term(2))
     stage.release(2, [3, 4])
     screens = [first(1)] if stage.no_ops else []  # a second request would repair the log of server 3
@@ -81,7 +81,7 @@ def _ask_with_an_equal_log(stage: Stage) -> None:
 def deposed_by_a_reply(stage: Stage) -> None:
     """Checks that the leader does not give up its vote for itself while it stays in its term."""
     stage.campaign(1, [0], requests(HOLD, VOTE))
-    stage.elect(0, [2])
+    stage.elect_at_once(0, [2])
     stage.aim("two candidates share a term", stage.shown_term(0) == stage.shown_term(1))
     stage.send([2], rounds=1)
     stage.campaign(2, [])

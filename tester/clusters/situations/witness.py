@@ -45,6 +45,10 @@ class Witness(TraceListener):
         votes = (vote for vote in self._votes if vote.message.target == str(voter) and not vote.is_pre_vote)
         return any(vote.reply_term <= vote.term for vote in votes)
 
+    def has_granted(self, message: int) -> bool:
+        """Whether the message with this number, which has just been sent, is a reply that grants a vote."""
+        return any(vote.granted and vote.reply is not None and vote.reply.number == message for vote in self._votes)
+
     def acknowledgements(self, server: int, index: int) -> int:
         """Counts the accepted requests after which the log of `server` matches the leader's up to `index`."""
         return sum(append.accepted and append.last >= index for append in self.answered_by(server))

@@ -10,9 +10,10 @@ from labrpc.base.verdict import RULES, Verdict
 from labrpc.errors import InvariantViolation
 from labrpc.virtual.host import Host
 from tester.clusters.run import Plan
-from tester.clusters.situations import commits, races, snapshots
+from tester.clusters.situations import commits, logs, races, snapshots
+from tester.clusters.situations.holds import each_place
 from tester.clusters.situations.situation import situation
-from tester.clusters.situations.stage import HOLD, replies
+from tester.clusters.situations.stage import HOLD, NotReached, replies
 from tester.judge.trace.raft_exchanges import APPEND
 from tests.harness.solutions import attempt, plant, plant_mutant
 from tests.harness.tester.clusters.test_situations import RAFT_SCRIPTS, RAFTS, play
@@ -73,6 +74,8 @@ SCRIPT_BY_MUTANT = {
     "snapshot-reply-names-the-end-of-the-log": snapshots.snapshot_before_a_conflict,
     "applier-saves-the-acknowledged-snapshot": snapshots.restart_after_a_snapshot,
     "deposed-leader-sends-a-snapshot": races.delayed_snapshot_sender,
+    "known-term-spares-the-comparison-after-a-pre-vote": logs.vote_after_a_refusal,
+    "late-thread-asks-in-the-next-election": races.repeated_candidate,
 }
 
 
@@ -103,6 +106,26 @@ def test_a_missed_aim_neither_fails_nor_ends_the_script():
 
     assert play(script)[:2] == ("a reply is handled", [])
     assert steps
+
+
+@pytest.mark.parametrize("spoiled_rounds", [[0], [1, 2], range(99)], ids=["the first", "two", "all"])
+def test_a_spoiled_round_does_not_end_the_other_rounds(spoiled_rounds):
+    caught_holds = []
+
+    @situation("holds each thread of a leader")
+    def script(stage):
+        stage.elect(0, [1, 2])
+        for hold in each_place(stage):
+            with hold.catching():
+                stage.send([1, 2])
+            if hold.has_caught:
+                caught_holds.append(hold)
+                if len(caught_holds) - 1 in spoiled_rounds:
+                    raise NotReached("a step")
+            hold.release()
+
+    assert play(script)[:2] == ("a step", [])
+    assert len(caught_holds) > 3
 
 
 @pytest.mark.parametrize(("peer", "missed"), [(2, ""), (1, "the reply is handled")], ids=["free", "needed"])

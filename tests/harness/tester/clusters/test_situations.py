@@ -287,11 +287,11 @@ def test_a_delay_that_the_script_may_have_caused_costs_nothing(rule):
     def script(stage):
         raise rule.failed("too late")
 
-    assert play(script)[:2] == ("too late", [])
+    assert play(script)[:2] == ("the servers answer in time", [])
 
 
 def test_no_thread_is_held_on_the_real_clock():
-    assert play(races.delayed_leader, clock="real")[0] == "a real thread cannot be held"
+    assert play(races.delayed_leader, clock="real")[0] == "a thread is paused, which needs the virtual clock"
 
 
 @pytest.mark.parametrize(
