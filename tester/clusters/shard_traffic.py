@@ -8,6 +8,7 @@ import itertools
 from collections.abc import Iterable, Iterator, Sequence
 
 from labrpc import SHARDS, Configuration, shard_of
+from labrpc.base.host_names import group_of
 from labrpc.errors import UsageError
 from labrpc.wire.journal import Saving
 from labrpc.wire.journal_search import latest
@@ -17,7 +18,7 @@ from tester.clusters.kv_traffic import TrafficClient, put_alone
 from tester.clusters.shard_cluster import PATIENCE, Controller, ShardCluster
 from tester.judge.graded_rules import TAKES_SNAPSHOTS
 
-__all__ = ["Keys", "busy_clerks", "change_until_cut_off", "force_snapshots", "key_in"]
+__all__ = ["Keys", "busy_clerks", "change_until_cut_off", "force_snapshots", "key_in", "put_at_the_leaders"]
 
 _PAUSE_PER_CLERK = 0.15
 """Seconds; see `tester.clusters.kv_traffic.PAUSE_PER_CLIENT`."""
@@ -86,6 +87,33 @@ def _read_after_old_installs(cluster: ShardCluster) -> None:
         cluster.wait_until(lambda reading=reading: reading.done, within=1)  # type: ignore[misc]
         clerk.leave()
         reading.join()
+
+
+@contextlib.contextmanager
+def put_at_the_leaders(cluster: ShardCluster, key: str) -> Iterator[Clerk]:
+    """Yields a new clerk that creates `key` while the block runs. After the block, waits until the put has returned.
+
+    Whichever server of a group the clerk asks, its request reaches the server that was the leader when the block began.
+    The clerk cannot reach a later leader, so it is stopped if the leaders change.
+    """
+
+    def leaders() -> dict[str, str]:
+        return {str(group): leader for group in groups for leader in cluster.leaders(group)}
+
+    def put() -> None:
+        with contextlib.suppress(UsageError):  # the clerk is stopped
+            put_alone(clerk, key, "x", 0)
+
+    groups = sorted(cluster.configuration.groups)
+    leader_by_group = leaders()
+    clerk = cluster.clerks.boot([leader_by_group.get(group_of(name), name) for name in cluster.names])
+    putting = cluster.spawn(put)
+    yield clerk
+    while not putting.done and leaders() == leader_by_group:
+        cluster.sleep(0.2)
+    if not putting.done:
+        clerk.leave()
+    putting.join()
 
 
 @contextlib.contextmanager

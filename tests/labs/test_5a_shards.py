@@ -36,6 +36,7 @@ from tester.testing import (
     long_fault,
     part,
     put_alone,
+    put_at_the_leaders,
     shard_storm,
 )
 
@@ -342,16 +343,26 @@ def test_put_across_a_move(shard_cluster):
     cluster.start_group(2)
     keys = Keys(cluster, [7])
     for group in (1, 2):
-        for name in cluster.group(group):
-            cluster.network.cut(name, keys.clerk.name)
         put = cluster.spawn(keys.put)
-        cluster.sleep(0.2)
-        to_and_fro(cluster, 7)
-        if group == 2:
-            cluster.network.heal()  # this time it can hear WRONG_GROUP
+        lose_answers_and_move(cluster, keys.clerk, group)
         put.join()
         cluster.network.heal()
         keys.check()
+    # A follower's WRONG_LEADER is a reason for MAYBE too, and may have hidden that the clerk forgot the lost answer.
+    for group in (1, 2):
+        with put_at_the_leaders(cluster, key_in(7, f"from{group}-")) as clerk:
+            lose_answers_and_move(cluster, clerk, group)
+        cluster.network.heal()
+
+
+def lose_answers_and_move(cluster, clerk, old_group: int) -> None:
+    """Drops the answers of `old_group` to a `clerk` that is about to put a key of shard 7, and moves that shard."""
+    for name in cluster.group(old_group):
+        cluster.network.cut(name, clerk.name)
+    cluster.sleep(0.2)
+    to_and_fro(cluster, 7)
+    if old_group == 2:
+        cluster.network.heal()  # this time it can hear WRONG_GROUP
 
 
 @part("5A", points=3)

@@ -10,7 +10,7 @@ import pytest
 from labrpc.base.verdict import ASSERTION, Verdict
 from tester.clusters.run import Options, Run
 from tester.clusters.shard_cluster import ShardCluster
-from tester.clusters.shard_traffic import Keys
+from tester.clusters.shard_traffic import Keys, key_in, put_at_the_leaders
 from tester.clusters.subjects.subject import SUBJECT_OCCURS
 from tester.course.rules.course_rules import load_course
 from tester.engine.sandboxed import sandboxed_run
@@ -60,6 +60,21 @@ def test_a_mistake_is_named(tmp_path, mutant, test, rule):
     error = attempt(test, 1, solution=plant_mutant(mutant, tmp_path))
     assert_breaks(Verdict.of(error), rule)
     golden(str(error))
+
+
+@pytest.mark.parametrize("seed", range(1, 6))
+@pytest.mark.parametrize("mutant", ["maybe-forgotten-between-groups", "maybe-forgotten-with-its-group-clerk"])
+def test_a_forgotten_put_is_caught_whichever_server_the_clerk_asks_first(tmp_path, mutant, seed):
+    error = attempt("test_put_across_a_move", seed, solution=plant_mutant(mutant, tmp_path))
+    assert_breaks(Verdict.of(error), CERTAIN_VERSION)
+
+
+def test_a_clerk_that_reaches_only_the_leaders_is_stopped_when_a_leader_changes(shard_cluster):
+    cluster = shard_cluster(groups=1)
+    Keys(cluster, [7])
+    with put_at_the_leaders(cluster, key_in(7, "new")) as clerk:
+        cluster.crash(*cluster.leaders(1))
+    assert not cluster.coordinator.is_up(clerk.name)
 
 
 DELETE = 'err = source.insist("KV.delete", DeleteArgs(shard, new.number)).err'
