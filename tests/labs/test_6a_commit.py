@@ -92,7 +92,15 @@ def test_commit_across_groups(txn_cluster):
 @part("6A", points=5)
 def test_stale_versions(txn_cluster):
     """One key at a time has another version than expected: an older or a newer one, or none. Nothing is written."""
-    bank = Bank(two_groups(txn_cluster), SHARDS)
+    cluster = two_groups(txn_cluster)
+    refuse_each_stale_key(Bank(cluster, SHARDS))
+    # A shard may get all its keys in one request, so the stale key is also the first, middle or last of three.
+    refuse_each_stale_key(Bank(cluster, (0, 0, 0), "b"))
+    # A design may treat a transaction within one shard differently from one across groups.
+    refuse_each_stale_key(Bank(cluster, (7, 7, 0), "c"))
+
+
+def refuse_each_stale_key(bank) -> None:
     for _ in range(2):
         bank.demand(bank.clerk, *bank.plan(bank.clerk, bank.accounts), "COMMITTED")
     expected, writes = bank.plan(bank.clerk, bank.accounts)
