@@ -125,8 +125,9 @@ def diverged_replicas(
         if not can_explain(trace, verdict, one.origin, other.origin):
             continue
         found = difference(field, one.fields[field], other.fields[field], verdict.facts.get("key"))
+        fact = "one server had two different states" if one.origin.host == other.origin.host else "replicas differ"
         text = (
-            f"replicas differ at index {one.log_index}: {found.path} was {found.one} on "
+            f"{fact} at index {one.log_index}: {found.path} was {found.one} on "
             f"{_incarnation(trace, one.origin)}, but {found.other} on {_incarnation(trace, other.origin)}"
         )
         return _divergence(text, field, (one, other), trace, changes)._replace(is_cause=_is_about_the_service(verdict))

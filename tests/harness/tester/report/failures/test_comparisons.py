@@ -140,6 +140,18 @@ def test_replicas_differ_only_in_a_field_that_is_used(tmp_path, use, findings):
     assert ["index 1: Store.mark" in each.text for each in found] == [True] * findings
 
 
+def test_two_states_of_one_server_are_not_called_replicas(tmp_path):
+    drawn = f"{DO_OP}        import random\n        self.mark = random.getrandbits(8)\n        assert self.mark >= 0\n"
+    options = Options(solution=changed_reference(tmp_path, DO_OP, drawn, "kvraft/store.py"))
+    run = Run(1, options, plan=Plan(records_code=Stretch(0, 0, sys.maxsize)))
+    with attempt(graded_test("test_persist_one_client"), run):
+        for states in run.code_recorder.observations.machines.replicas.values():
+            states[:] = [state for state in states if state.origin.host == states[0].origin.host]
+        trace = read(run.clusters[0].journal)
+        [finding] = compare(trace, VOTE_SAVED.broken("", *trace.servers), run.code_recorder)
+    golden(finding.text)
+
+
 @pytest.mark.exhaustive
 @pytest.mark.parametrize("design", ["store-with-batches", "store-with-a-table-of-clients"])
 def test_correct_designs_show_no_difference(design, tmp_path):
