@@ -29,6 +29,7 @@ __all__ = [
     "ControlResult",
     "Diagnosis",
     "DiskChange",
+    "DisputedCommand",
     "Disturb",
     "Dump",
     "Effect",
@@ -57,6 +58,13 @@ class StalledLine(msgspec.Struct, array_like=True, frozen=True):
     file: str
     line: int
     variant: int = 0
+
+
+class DisputedCommand(msgspec.Struct, array_like=True, frozen=True):
+    """A command that differs from the one first seen at its log index; see `labrpc.virtual.command_watch`."""
+
+    index: int
+    checksum: int
 
 
 class HostSettings(msgspec.Struct, array_like=True):
@@ -90,6 +98,7 @@ class HostSettings(msgspec.Struct, array_like=True):
     stalled_line: StalledLine | None = None
     renews_output: bool = False
     """Whether `output_limit` applies to each tenth of a second, instead of the whole incarnation."""
+    disputed_command: DisputedCommand | None = None
 
 
 # ------------------------------------------------------------------ inbox: coordinator to host

@@ -17,7 +17,15 @@ from tester.base.text import contrasted, short_repr
 from tester.judge.raft_check import Check, RaftGroup
 from tester.judge.trace.payload_decoding import ApplyMsg, apply_msg
 
-__all__ = ["APPLY_MSG", "IN_ORDER", "SAME_COMMAND", "SNAPSHOT_AHEAD", "SNAPSHOT_STATE", "AppliedLogs"]
+__all__ = [
+    "APPLY_MSG",
+    "IN_ORDER",
+    "SAME_COMMAND",
+    "SNAPSHOT_AHEAD",
+    "SNAPSHOT_STATE",
+    "UNCHANGED_COMMAND",
+    "AppliedLogs",
+]
 
 APPLY_MSG = Rule(
     "apply-msg",
@@ -44,6 +52,17 @@ SAME_COMMAND = Rule(
     observes="The messages that servers put into `apply_ch`.",
 )
 """Facts: `command` is the applied command, formatted by `short_repr`."""
+UNCHANGED_COMMAND = Rule(
+    "unchanged-command",
+    "A service does not change a command that Raft has delivered, because Raft may send or apply that command again.",
+    "handout 3B",
+    kind="safety",
+    part="3B",
+    is_local=True,
+    observes="A violation of `same-command` or `one-entry`, and the line of the service that produces the second "
+    "command when the run is repeated.",
+)
+"""The verdict's place is the line that changed the command; see `tester.engine.changed_commands`."""
 SNAPSHOT_AHEAD = Rule(
     "snapshot-ahead",
     "A server never delivers a snapshot that would take its service back to an earlier state.",
@@ -220,6 +239,7 @@ class AppliedLogs(Check):
                 f"server {server} applied the command {own} at index {index}, where server {first} had applied "
                 f"{agreed} (§5.4.3, State Machine Safety)"
             )
-            self.fail(SAME_COMMAND, text, server, first, index=index, command=short_repr(command))
+            facts = self.facts_of_disputed(command)
+            self.fail(SAME_COMMAND, text, server, first, index=index, command=short_repr(command), **facts)
         elif len(data) <= _SMALL:
             self._checked[index] = command

@@ -64,7 +64,8 @@ class LogMatching(Check):
                     f"{who} sent different entries for index {index} of term {term} (§5.3, Log Matching: a leader "
                     "creates at most one entry at an index in its term)"
                 )
-                self.fail(ONE_ENTRY, text, server, first.sender, term=term, index=index)
+                facts = self.facts_of_disputed(command)
+                self.fail(ONE_ENTRY, text, server, first.sender, term=term, index=index, **facts)
             if first.previous_term != before:
                 who = f"servers {first.sender} and {server}" if first.sender != server else f"server {server} twice"
                 text = (

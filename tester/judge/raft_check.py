@@ -6,6 +6,7 @@ from typing import Any
 
 from labrpc.base.verdict import Rule
 from labrpc.simulation.coordinator import Coordinator
+from labrpc.virtual.command_watch import checksum_of
 from tester.base.text import seconds
 from tester.judge.durability import DurabilityProbe
 from tester.judge.trace.raft_exchanges import Vote
@@ -16,6 +17,9 @@ __all__ = ["Check", "RaftGroup"]
 
 class RaftGroup:
     """One Raft group of `size` servers: either a whole cluster, or the cluster's group `name`."""
+
+    has_service = False
+    """Whether the service that receives the commands is code under test, too."""
 
     def __init__(self, coordinator: Coordinator, probe: DurabilityProbe, size: int, name: str = "") -> None:
         self.coordinator, self.probe, self.size, self.name = coordinator, probe, size, name
@@ -76,6 +80,10 @@ class Check(TraceListener):
             text += f"; {remark}"
         verdict = rule.broken(text, *hosts, events=events, **fields)
         group.coordinator.rule_broken(verdict)
+
+    def facts_of_disputed(self, command: Any) -> dict[str, Any]:
+        """Returns the facts with which `tester.engine.changed_commands` checks whether a service made `command`."""
+        return {"checksum": checksum_of(command)} if self._group.has_service else {}
 
     def warn(self, text: str) -> None:
         """Warns of behaviour that departs from the paper but cannot break safety. Each check warns once per run."""

@@ -54,6 +54,7 @@ class RaftJudge:
         self._probe = DurabilityProbe(machines, coordinator, size, group and f"{group}.")
         self._probe.are_saves_due = scope is not None and scope.requires(ENTRIES_SAVED)
         raft = RaftGroup(coordinator, self._probe, size, group)
+        raft.has_service = opaque_snapshots
         self.group, self.trace = group, raft.trace
         self.reason_by_skipped_rule = raft.reason_by_skipped_rule
         self.elections, self.following, self.timers = Elections(raft), Following(raft), ElectionTimers(raft)

@@ -13,6 +13,7 @@ from typing import Any
 from benchmarks.mutant_reports import catches
 from tester.clusters.run import Options, Run
 from tester.engine.attempt import Attempt, attempt
+from tester.engine.changed_commands import blame_changed_command
 from tester.engine.graded import GradedTest, graded_test
 from tester.engine.risks import assess_risk
 from tester.report.failures.evidence import Evidence
@@ -67,6 +68,7 @@ def witnessed_failures(solution: Path, test: str, seed: int) -> Iterator[list[Fa
         with watching() as witness_of:
             made = stack.enter_context(attempt(graded_test(test), Run(seed, Options(solution=solution))))
             assess_risk(made)
+        blame_changed_command(made)
         if made.error is None or not made.run.clusters:
             yield []
             return
