@@ -12,6 +12,7 @@ import functools
 import itertools
 import os
 import posixpath
+import sys
 import textwrap
 import traceback
 from collections.abc import Callable, Sequence
@@ -232,6 +233,10 @@ class HostBase:
     def apply(self, message: Any) -> None:
         self.emit(frames.Apply(self.instant(), self.encode_result(message)))
 
+    def running_stack(self) -> list[str]:
+        calls = [(frame.f_code.co_filename, line) for frame, line in traceback.walk_stack(sys._getframe())]
+        return [f"{self.short_path(file)}:{line}" for file, line in reversed(calls) if self.is_server_file(file)]
+
     # -------------------------------------------------------------- files
 
     @property
@@ -350,9 +355,12 @@ class HostBase:
             described = textwrap.shorten(_describe(error), _LONGEST_ERROR, placeholder=" …")
             self.report("error", f"{text}: {described}", site, self._traceback(error), error_type=type(error).__name__)
 
-    def misuse(self, text: str) -> None:
-        """Reports that server code misuses the lab. This fails the test, even if the code catches the exception."""
-        self.report("misuse", text, self.running_site())
+    def misuse(self, text: str, site: str = "") -> None:
+        """Reports that server code misuses the lab. This fails the test, even if the code catches the exception.
+
+        `site` defaults to the running thread's line.
+        """
+        self.report("misuse", text, site or self.running_site())
 
     def report_death(self, thread: str, error: BaseException) -> None:
         if not self._report_missing(error):

@@ -40,3 +40,9 @@ class ProgramHost(Protocol):
 
     def apply(self, message: Any) -> None:
         """Reports to the judge that the server has handed `message` to its service."""
+
+    def running_stack(self) -> list[str]:
+        """Returns the running thread's calls in the code under test, as file:line, the outermost first."""
+
+    def misuse(self, text: str, site: str = "") -> None:
+        """Fails the test because the code under test misuses the lab at `site`."""
