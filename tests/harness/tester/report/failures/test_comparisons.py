@@ -21,6 +21,7 @@ from tester.engine.graded import graded_test
 from tester.instructor import correct_designs
 from tester.instructor.planted_changes import ChangedSolution, Replacement
 from tester.judge.linearizability import LINEARIZABLE
+from tester.judge.recoverable import RECOVERABLE
 from tester.judge.saved_first import VOTE_SAVED
 from tester.judge.trace.journal_reader import read
 from tester.judge.trace.source_lines import SourceLines
@@ -245,3 +246,19 @@ def test_a_finding_takes_a_role_and_a_log_only_from_the_observed_state(states, t
     waits = {"0": [Wait(Origin(0, "0", f"{CALL}submit", ("rsm.py:1",), 0, 0), "waits for an Event")]}
 
     assert stuck_work(trace, CALLS_RETURN.broken("", "0"), waits, SourceFacts({})).text.startswith(f"{text};")
+
+
+@pytest.mark.parametrize(
+    ("mutant", "test", "names_last_applied"),
+    [
+        ("restart-repeats-what-the-snapshot-covers", "test_snapshot_storm", True),
+        ("late-snapshot-replaces-the-bytes", "test_snapshot_install", False),
+    ],
+    ids=["complete save", "wrong save"],
+)
+def test_a_probe_names_last_applied_only_if_it_lies_before_the_restored_log(mutant, test, names_last_applied, tmp_path):
+    report = report_of(plant_mutant(mutant, tmp_path), test)
+
+    assert report.verdict.breaks(RECOVERABLE)
+    assert any("last_applied" in finding.text for finding in report.remarks.findings) == names_last_applied
+    golden("\n".join([report.verdict.text, *(finding.text for finding in report.remarks.findings)]))
