@@ -67,7 +67,9 @@ def _first_with_a_new_log(changes: Iterable[Sequence[ServerState]], period: rang
 
 def log_text(old_log: Log | None, log: Log) -> str:
     """Returns a text such as "log has 1–4, replaced from 3". An entry counts as replaced if its term has changed."""
-    if log.first > 1:
+    if old_log is not None and log.last == old_log.last and log.first > old_log.first:
+        text = f"log drops entries before {log.first}"
+    elif log.first > 1:
         text = f"log ends at {log.last}"
     elif log.runs:
         text = "log has 1" if log.last == 1 else f"log has 1–{log.last}"

@@ -13,6 +13,7 @@ from tester.report.causes.comparisons.source_facts import attribute_of
 from tester.report.causes.log_writes import log_write
 from tester.report.causes.shown_calls import Call
 from tester.report.causes.steps import Step
+from tester.report.state.fields import TIMER
 from tester.report.state.server_states import ServerStates
 from tester.report.state.write_times import is_change_of
 
@@ -86,8 +87,9 @@ def _bears_on_the_failure(step: Step, call: Call) -> bool:
 def _described(change: Change, step: Step, recording: Recording) -> str:
     """Quotes the change if it is short. Returns "" if no short text would tell a reader anything."""
     name, edit = attribute_of(change.field), change.edit
-    # A float is the deadline of a timer, and the diagram has rows for the entries that are applied.
-    if change.value is None or _FLOAT.search(change.text) or VARIABLES.get(name) == "last_applied":
+    is_a_timer = _FLOAT.search(change.text) or (step.code.file.startswith("raft/") and TIMER.search(name))
+    # The diagram has rows for what a timer starts, and for the entries that are applied.
+    if change.value is None or is_a_timer or VARIABLES.get(name) == "last_applied":
         return ""
     if edit is None:
         return _if_readable(change.text)

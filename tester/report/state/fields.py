@@ -17,7 +17,10 @@ from labrpc.analysis.recording.recording import NOT_LEADER, Variable
 from tester.judge.trace.raft_exchanges import Append, Vote
 from tester.judge.trace.raft_run import RaftRun
 
-__all__ = ["ScalarFields", "agreed", "has_usual_name"]
+__all__ = ["TIMER", "ScalarFields", "agreed", "has_usual_name"]
+
+TIMER = re.compile(r"timeout|timer|deadline|elapsed|countdown|tick(?!et)", re.IGNORECASE)
+"""Occurs in the name of a timer. A timer that counts ticks or milliseconds cannot be recognised by its type."""
 
 T = TypeVar("T")
 

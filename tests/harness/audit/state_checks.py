@@ -11,7 +11,9 @@ from tests.harness.audit.checks import Audit, Check
 from tests.harness.audit.designs import Log, State
 from tests.harness.audit.failures import Failure
 
-LOG_ROW = re.compile(r"log (?:is empty|has (\d+)(?:–(\d+))?|ends at (\d+))(?:, replaced from (\d+))?")
+LOG_ROW = re.compile(
+    r"log (?:is empty|has (\d+)(?:–(\d+))?|ends at (\d+)|drops entries before (\d+))(?:, replaced from (\d+))?"
+)
 _ROW_OF_A_MESSAGE = re.compile(r"(acts as leader|asks for (?:pre-)?votes|receives|reports),? term (-?\d+)")
 _ROLES = {"F": "follower", "C": "candidate", "L": "leader", "N": "not leader", "": ""}
 
@@ -117,11 +119,13 @@ def _judge_role_row(failure: Failure, row: StoryEvent) -> tuple[Check, bool]:
 
 
 def _is_true_log_row(failure: Failure, row: StoryEvent) -> bool:
-    first, last, end, replaced = (int(number or 0) for number in LOG_ROW.fullmatch(row.text).groups())
+    first, last, end, kept, replaced = (int(number or 0) for number in LOG_ROW.fullmatch(row.text).groups())
     logs = [state.log for state in failure.witness.states(row.host, row.at)]
     if replaced:
         old_logs = {state.log for state in failure.witness.history(row.host, row.at)}
         logs = [log for log in logs if any(_first_replaced(old_log, log) == replaced for old_log in old_logs)]
+    if kept:
+        return any(_has_bounds(log, kept, log.last) for log in logs)
     return any(_has_bounds(log, first, last or first) if first else log.last == end for log in logs)
 
 

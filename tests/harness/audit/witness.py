@@ -7,6 +7,7 @@ changed between two looks within one step, and no check needs a grace period.
 from __future__ import annotations
 
 import contextlib
+import inspect
 import math
 from bisect import bisect_left, bisect_right
 from collections import defaultdict
@@ -16,6 +17,7 @@ from itertools import pairwise
 from typing import Any
 from unittest.mock import patch
 
+from labrpc.base.host_names import is_clerk
 from labrpc.simulation.rpcs import Rpcs
 from labrpc.virtual.clock import VirtualClock
 from labrpc.virtual.host import Host
@@ -50,6 +52,7 @@ class Witness:
         errors: the reasons why a Raft could not be read.
         call_by_reply: maps the message number of a reply to the caller's host and its number of the call.
         failed_calls: the calls that have returned to the code under test without a reply.
+        unserved: the Raft of each host that has sent a request before its constructor had returned.
     """
 
     def __init__(self) -> None:
@@ -58,6 +61,7 @@ class Witness:
         self.errors: set[str] = set()
         self.call_by_reply: dict[int, tuple[Host, int]] = {}
         self.failed_calls: set[tuple[Host, int]] = set()
+        self.unserved: dict[Host, object] = {}
 
     def states(self, host: str, at: int) -> list[State]:
         """Returns the states that `host` may have had at `at` ns. There are none if it was down or unreadable."""
@@ -79,8 +83,8 @@ class Witness:
         return self.call_by_reply.get(reply) in self.failed_calls
 
     def read(self, host: Host) -> State | None:
-        for service in host.services:
-            if any(cls.__name__ == "Raft" for cls in type(service).__mro__):
+        for service in (*host.services, self.unserved.get(host)):
+            if _is_a_raft(service):
                 try:
                     return designs.read(service)
                 except Exception as error:  # the code under test must not see it
@@ -109,6 +113,16 @@ class Witness:
             if span.incarnation == stop.incarnation:
                 span.until = min(span.until, stop.at)
         spans[:] = (span for span in spans if span.since <= span.until)
+
+
+def _is_a_raft(value: object) -> bool:
+    return any(cls.__name__ == "Raft" for cls in type(value).__mro__)
+
+
+def _running_raft() -> object:
+    """Returns the Raft in whose method this thread runs, or None."""
+    owners = (caller.frame.f_locals.get("self") for caller in inspect.stack(0))
+    return next(filter(_is_a_raft, owners), None)
 
 
 class _Hooks:
@@ -142,6 +156,8 @@ class _Hooks:
     def emit(self, original: Any, host: Host, effect: Any) -> None:
         if type(effect) is frames.Call:
             self._call_by_thread[host.current] = effect.call
+            if not host.services and not is_clerk(host.name) and (raft := _running_raft()) is not None:
+                self._witness.unserved[host] = raft
         self._look(host, effect.at)
         original(host, effect)
 

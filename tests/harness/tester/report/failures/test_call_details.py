@@ -53,7 +53,7 @@ def test_a_log_that_is_rebuilt_is_told_as_it_was_observed_afterwards(tmp_path):
 
     [row] = [event for event in report.story.events if event.kind == Kind.CHANGE]
     state = next(state for state in report.trace.states if state.host == "0" and state.log and state.log.first > 1)
-    assert (row.at, row.text) == (state.at, "log ends at 6")
+    assert (row.at, row.text) == (state.at, "log drops entries before 4")
 
 
 def test_a_new_role_precedes_the_later_writes_of_its_call(tmp_path):
@@ -269,3 +269,15 @@ def test_a_shown_commit_has_the_arrow_of_its_decision(tmp_path):
     report = of_mutant("read-keys-not-locked", tmp_path)
 
     assert any(re.fullmatch(r"decide .*: commits=True", event.text) for event in report.story.events)
+
+
+def test_a_leader_whose_constructor_is_stalled_has_a_leaders_lane(tmp_path):
+    last_line = "target=self.applier, daemon=True).start()\n"
+    stall = last_line, f"{last_line}        self.election_at = me\n        time.sleep(3 if me == 0 else 0)\n"
+    wrong_term = "self.tally += 1\n", "self.tally += 1\n                self.current_term += 1\n"
+
+    report = of_go_shaped("test_initial_election", tmp_path, stall, wrong_term)
+
+    [role] = [event for event in report.story.events if event.text == "leader, term 2"]
+    assert (role.host, role.shapes["0"]) == ("0", "leader")
+    assert role.at < 1_000_000_000

@@ -114,6 +114,7 @@ def test_a_write_is_quoted_if_it_is_short_and_described_otherwise(made, text):
         pytest.param(change("role", "LEADER"), id="role"),
         pytest.param(change("current_term", "3"), id="term"),
         pytest.param(change("deadline", "0.512"), id="timer"),
+        pytest.param(change("electionRandomTimeout", "358"), id="a timer in milliseconds"),
         pytest.param(change("commit_index", None), id="deleted"),
         pytest.param(change("snapshot", "b'abc…'"), id="unreadable"),
         pytest.param(change("data", "{…}", "data['k'] = 'abc…xyz'"), id="an unreadable item"),
@@ -167,6 +168,8 @@ def test_a_list_of_a_raft_is_never_told_by_its_length():
         (Log(1, ((1, 3), (2, 1))), "log has 1–4"),
         (Log(1, ((1, 2), (2, 2))), "log has 1–4, replaced from 3"),
         (Log(13, ()), "log ends at 12"),
+        (Log(3, ((1, 1),)), "log drops entries before 3"),
+        (Log(4, ()), "log drops entries before 4"),
         (Log(3, ((2, 2),)), "log ends at 4, replaced from 3"),
     ],
 )
