@@ -83,6 +83,7 @@ class Reader:
         self._holdings = ShardHoldings(self._run_trace)
         self._grpc = GrpcMessages()
         self._snapshots = SnapshotSources()
+        self._has_submitted = False
         self._open_bands: dict[tuple[Fault, tuple[str, ...]], Band] = {}
         """(fault, its hosts) -> the band that has not ended."""
         self._open_calls: dict[int, Call] = {}
@@ -307,7 +308,11 @@ class Reader:
             note = self._note(event.at, event.host, "snapshot", f"{source.value} (index {index})", value=index)
             note.snapshot_source = source
         else:
-            self._note(event.at, event.host, "apply", f"applies {index}: {_shown(applied.content)}", value=index)
+            self._snapshots.applied_command(event.host)
+            has_a_service = self._has_submitted or STORE in self._run_trace.services
+            verb = "Raft delivers" if has_a_service else "applies"
+            note = self._note(event.at, event.host, "apply", f"{verb} {index}: {_shown(applied.content)}", value=index)
+            note.verb = verb
 
     def _controlled(self, event: Controlled) -> None:
         args = value_of(event.payload)
@@ -317,6 +322,7 @@ class Reader:
         call.order = self._run_trace.events
         self._run_trace.calls.append(call)
         self._open_calls[event.control] = call
+        self._has_submitted |= event.name == "submit"
 
     def _returned(self, event: Returned) -> None:
         call = self._open_calls.pop(event.control, None)

@@ -207,6 +207,8 @@ class Note:
     """The size in bytes of the snapshot that was saved or read; -1 if the save left the snapshot unchanged."""
     snapshot_source: SnapshotSource = SnapshotSource.UNKNOWN
     """Where the snapshot has come from, if `kind` is "snapshot"."""
+    verb: str = "applies"
+    """What was seen of the entry, if `kind` is "apply". A student's service may never take it out of `apply_ch`."""
 
 
 @dataclass(slots=True)

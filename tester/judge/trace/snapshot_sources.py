@@ -23,18 +23,22 @@ class SnapshotSources:
     """Follows the snapshots that each server's current incarnation can have."""
 
     def __init__(self) -> None:
-        self._has_saved_one: dict[str, bool] = {}
+        self._has_only_the_saved_one: dict[str, bool] = {}
         self._received: dict[str, set[tuple[int | None, int | None]]] = defaultdict(set)
         """server -> the `_identity` of each snapshot that has reached it."""
 
     def booted(self, event: Booted) -> None:
-        self._has_saved_one[event.host] = event.snapshot_size > 0
+        self._has_only_the_saved_one[event.host] = event.snapshot_size > 0
         self._received[event.host].clear()
 
     def received(self, server: str, fields: dict[str, Any]) -> None:
         """Notes an InstallSnapshot request with these `fields`."""
         data = max((value for value in fields.values() if isinstance(value, bytes)), key=len, default=None)
         self._received[server].add(_identity(fields.get("last_included_index"), data))
+
+    def applied_command(self, server: str) -> None:
+        """Notes a command, after which the service may create a snapshot of its own."""
+        self._has_only_the_saved_one[server] = False
 
     def source_of(self, server: str, index: int | None, data: object) -> SnapshotSource:
         received = self._received[server]
@@ -43,7 +47,7 @@ class SnapshotSources:
         if None not in identity and identity in received:
             return SnapshotSource.LEADER
         # Once any snapshot has arrived, the server may have handed it on with a wrong index.
-        if self._has_saved_one.get(server) and not received:
+        if self._has_only_the_saved_one.get(server) and not received:
             return SnapshotSource.DISK
         return SnapshotSource.UNKNOWN
 

@@ -16,6 +16,7 @@ from tester.judge.trace.packet_text import packet_of
 from tester.judge.trace.payload_decoding import err_of
 from tester.judge.trace.run_elements import RAFT, Call, Message, RoleSpan, RunTrace
 from tester.judge.trace.socket_exchanges import is_a_session
+from tester.report.clues.rule_groups import is_about_rafts_safety
 
 __all__ = [
     "answerers",
@@ -33,8 +34,7 @@ _MOST_PACKETS = 3
 
 def is_above_raft(trace: RunTrace, verdict: Verdict) -> bool:
     """Whether the failure lies in a service, and not in a Raft that the service may run on."""
-    rule = RULES.get(verdict.rule)
-    if rule is not None and rule.kind == "safety" and rule.part.startswith("2"):
+    if is_about_rafts_safety(verdict):
         return False
     return bool(trace.services - {RAFT}) or any(call.name == "submit" for call in trace.calls)
 

@@ -64,8 +64,8 @@ def late_first_heartbeat(run: JudgedRun) -> Iterator[Clue]:
             then = f"sent its first heartbeat only at {seconds(heartbeat.sent)}"
             events = order, heartbeat.order
         yield Clue(
-            f"server {server} had received the votes of a majority for term {term} at {seconds(at)}, and {then}: a "
-            "new leader must send heartbeats at once (Fig. 2, Leaders)",
+            f"server {server} had received the votes of a majority for term {term} at {seconds(at)}, and {then} "
+            "(Fig. 2: with these votes a candidate becomes the leader, and then sends heartbeats at once)",
             events,
             (server,),
         )

@@ -7,6 +7,8 @@ from collections.abc import Iterable
 from labrpc.wire.races import Race
 from tester.report.clues.clue import JudgedRun
 from tester.report.clues.relevance import Relevance
+from tester.report.clues.rule_groups import is_about_rafts_safety
+from tester.report.state.fields import TIMER
 
 __all__ = ["relevant_races"]
 
@@ -14,11 +16,13 @@ __all__ = ["relevant_races"]
 def relevant_races(run: JudgedRun, races: Iterable[Race], failed_ns: int) -> list[Race]:
     """Returns the races that were seen before the failure, on a host that the verdict concerns.
 
-    A race can corrupt any state, so it may explain any rule.
+    A race can corrupt any state, so it may explain any rule. But Raft is safe whenever its timers fire (§5.6).
     """
     relevance = Relevance(run)
 
     def is_relevant(race: Race) -> bool:
+        if is_about_rafts_safety(run.verdict) and TIMER.search(race.variable.rpartition(".")[2]):
+            return False
         return any(relevance.concerns(host) and at <= failed_ns for host, at in race.seen or [(race.host, 0)])
 
     return list(filter(is_relevant, races))

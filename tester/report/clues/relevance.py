@@ -6,7 +6,7 @@ A fact is relevant if all of these hold. In doubt it is not, because a student b
     who     it concerns a host or a key that the verdict concerns
     what    it concerns the verdict's own log entry, or an attempt of one of the verdict's own operations
     when    it happened before the failure
-    open    if the verdict misses some progress: the servers have not made that progress since the fact
+    open    if the verdict is about progress or the order of indices: the servers have made no progress since the fact
 """
 
 from __future__ import annotations
@@ -20,6 +20,7 @@ from labrpc.base.code_rules import THREADS_SURVIVE
 from labrpc.base.host_names import group_of, is_clerk
 from labrpc.base.verdict import RULES
 from labrpc.wire.codec import Record
+from tester.judge.applied_commands import IN_ORDER, SNAPSHOT_AHEAD
 from tester.judge.graded_rules import STEADY_TERM
 from tester.judge.recoverable import OF_SAVES
 from tester.judge.trace.raft_exchanges import APPEND, INSTALL
@@ -30,6 +31,9 @@ __all__ = ["Relevance"]
 
 _SHORTEST_WAIT_NS = 2_000_000_000
 """A verdict about progress is about at least this much time before the end of the run."""
+
+_LONG_AGO_NS = 1_000_000_000
+"""What a server has applied this long before it breaks the order of indices was still in order."""
 
 _LOST_IN_A_ROW = 5
 """A server counts as cut off if this many of the last messages to it were lost."""
@@ -148,13 +152,16 @@ class Relevance:
     def _is_made_good(self, clue: Clue, of_an_election: bool) -> bool:
         """Whether the servers got over the fact before the time that the verdict is about.
 
-        A breach of safety may show long after its cause, so nothing makes such a cause good.
+        A breach of safety may show long after its cause, so nothing makes such a cause good. A wrong index is the
+        exception, because it shows in the next messages to the service.
         """
         verdict, since = self._verdict, max(clue.orders)
         if verdict.breaks(STEADY_TERM):  # it is about the time since the last fault
             return any((band.end_order or 0) > since for band in self._trace.bands)
         if verdict.breaks(THREADS_SURVIVE):
             return self._has_applied_more(clue.hosts, since, self._trace.end)
+        if verdict.breaks(IN_ORDER, SNAPSHOT_AHEAD):
+            return self._has_applied_more(clue.hosts, since, self._trace.end - _LONG_AGO_NS)
         if not verdict.breaks(*NO_LEADER, *STALLED):
             return False
         until = self._trace.end - _SHORTEST_WAIT_NS

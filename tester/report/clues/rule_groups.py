@@ -6,7 +6,7 @@ A course's own rule is in no group, since nothing is known of its causes. Its cl
 from __future__ import annotations
 
 from labrpc.base.code_rules import THREADS_SURVIVE
-from labrpc.base.verdict import ASSERTION
+from labrpc.base.verdict import ASSERTION, RULES, Verdict
 from tester.judge.applied_commands import SAME_COMMAND
 from tester.judge.convergence import CONVERGES
 from tester.judge.elections import MAJORITY, NEW_INDEX, ONE_LEADER, TRUE_ROLE
@@ -16,7 +16,16 @@ from tester.judge.log_matching import ONE_ENTRY, SAME_PREFIX, TERMS_RISE
 from tester.judge.old_verdicts import OLD
 from tester.judge.progress import APPLIED_IN_TIME, LEADER_IN_TIME, SAME_TERM
 
-__all__ = ["DIVERGED", "FALSE_LEADER", "NO_LEADER", "RIGHT_RESULT", "STALLED", "UNSPECIFIED", "WRONG_RESULT"]
+__all__ = [
+    "DIVERGED",
+    "FALSE_LEADER",
+    "NO_LEADER",
+    "RIGHT_RESULT",
+    "STALLED",
+    "UNSPECIFIED",
+    "WRONG_RESULT",
+    "is_about_rafts_safety",
+]
 
 NO_LEADER = LEADER_IN_TIME, SAME_TERM
 """The servers do not settle on a leader."""
@@ -38,3 +47,8 @@ WRONG_RESULT = RIGHT_RESULT, LINEARIZABLE
 
 UNSPECIFIED = ASSERTION, OLD
 """The verdict may be about anything. These are only for facts that are mistakes in every design."""
+
+
+def is_about_rafts_safety(verdict: Verdict) -> bool:
+    rule = RULES.get(verdict.rule)
+    return rule is not None and rule.kind == "safety" and rule.part.startswith("2")

@@ -2,12 +2,13 @@
 
 from __future__ import annotations
 
-from collections import Counter, defaultdict
+from collections import defaultdict
 from collections.abc import Iterator
 from itertools import pairwise
 
 from labrpc.base.code_rules import CALLS_RETURN
-from tester.base.text import seconds
+from labrpc.base.host_names import host_order
+from tester.base.text import listed, seconds
 from tester.judge.graded_rules import DISTINCT_RESULTS, OWN_RESULT
 from tester.judge.trace.clerk_run import ClerkRequest
 from tester.judge.trace.raft_exchanges import Append
@@ -17,6 +18,7 @@ from tester.report.clues.clue import Clue, JudgedRun, explains
 __all__ = ["equal_results", "what_a_clerk_hears", "what_a_submit_waits_for", "whose_result"]
 
 _LATEST = 40
+_MOST_KINDS = 3
 _LONG_NS = 1_000_000_000
 _RACE_NS = 2_000_000
 
@@ -42,12 +44,24 @@ def what_a_clerk_hears(run: JudgedRun) -> Iterator[Clue]:
 
 def _most_frequent(exchanges: list[ClerkRequest], written: set[str]) -> str:
     """Lists the most frequent kinds of `exchanges`. `written` are all values that the clerk has tried to put."""
-    kinds: Counter[str] = Counter()
+    targets_by_kind: dict[tuple[str, str], list[str]] = defaultdict(list)
     for exchange in exchanges:
-        # Puts that differ only in their value count as one kind.
+        # Puts that differ only in their value count as one kind, and so do the refusals of all followers.
         asked = f"put({exchange.key!r}, …, version {exchange.version})" if exchange.is_put else exchange.asked
-        kinds[f"{asked} to server {exchange.request.target}, {_answer_in_words(exchange, written)}"] += 1
-    return "; ".join(f"{kind} ({count} times)" if count > 1 else kind for kind, count in kinds.most_common(3))
+        targets_by_kind[asked, _answer_in_words(exchange, written)].append(exchange.request.target)
+    kinds = sorted(targets_by_kind.items(), key=lambda kind: -len(kind[1]))
+    texts = []
+    for (asked, answer), targets in kinds[:_MOST_KINDS]:
+        text = f"{asked} to {_servers(targets)}, {answer}"
+        texts.append(f"{text} ({len(targets)} times)" if len(targets) > 1 else text)
+    if omitted := sum(len(targets) for _, targets in kinds[_MOST_KINDS:]):
+        texts.append(f"and {omitted} more")
+    return "; ".join(texts)
+
+
+def _servers(targets: list[str]) -> str:
+    names = sorted(set(targets), key=host_order)
+    return f"server {names[0]}" if len(names) == 1 else f"servers {listed(names)}"
 
 
 def _answer_in_words(exchange: ClerkRequest, written: set[str]) -> str:

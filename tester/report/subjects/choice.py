@@ -7,11 +7,12 @@ from itertools import takewhile
 from labrpc import shard_of
 from labrpc.base import code_rules
 from labrpc.base.host_names import group_of, is_clerk
-from labrpc.base.verdict import RULES, Verdict
+from labrpc.base.verdict import Verdict
 from tester.judge.data_races import NO_RACE
 from tester.judge.graded_rules import JOB_ENDS
 from tester.judge.trace.run_elements import RAFT, STORE, Call, RunTrace
 from tester.report.clues.clue import JudgedRun
+from tester.report.clues.rule_groups import is_about_rafts_safety
 from tester.report.subjects.configuration import Configuration
 from tester.report.subjects.file import File
 from tester.report.subjects.key import Key, Lock
@@ -27,9 +28,7 @@ _OF_THE_CODE_ALONE = NO_RACE, code_rules.IS_IMPLEMENTED, code_rules.ENDS_AFTER_K
 
 def subject_of(trace: RunTrace, verdict: Verdict) -> Subject | None:
     """Returns None for a failure of Raft, and for a service whose messages the lab does not know."""
-    rule = RULES.get(verdict.rule)
-    is_of_raft = rule is not None and rule.kind == "safety" and rule.part.startswith("2")
-    if is_of_raft or verdict.breaks(*_OF_THE_CODE_ALONE):
+    if is_about_rafts_safety(verdict) or verdict.breaks(*_OF_THE_CODE_ALONE):
         return None
     if set(trace.servers) == {"coordinator", "storage"} and all(clerk[0] == "w" for clerk in trace.clerks):
         return _of_a_job(_case(trace, verdict))

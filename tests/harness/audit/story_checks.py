@@ -21,7 +21,7 @@ from tests.harness.audit.state_checks import LOG_ROW
 from tests.harness.audit.subject_checks import MOVE_ROW
 
 _NOTES = {
-    r"applies .*": journal.Applied,
+    r"(applies|Raft delivers) .*": journal.Applied,
     r"(installs|loads|applies|gives) .*snapshot.*": journal.Applied,
     r"(saves|last save) .*": journal.Saving,
     r"save \d+ is durable": journal.Saved,
@@ -139,7 +139,7 @@ class _Run:
         kinds = [kind for words, kind in _NOTES.items() if re.fullmatch(words, event.text)]
         if getattr(raw, "host", None) != event.host:
             return False
-        if index := re.match(r"applies (?:\d+–)?(\d+)", event.text):
+        if index := re.match(r"(?:applies|Raft delivers) (?:\d+–)?(\d+)", event.text):
             return type(raw) is journal.Applied and fields_of(raw).get("command_index") == int(index[1])
         return type(raw) in (kinds or (journal.Reported, journal.Printed, journal.Annotated))
 

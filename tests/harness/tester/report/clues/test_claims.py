@@ -125,6 +125,39 @@ def test_the_request_without_an_answer_is_named():
     golden("\n".join(story.clues(waiting.what_a_clerk_hears)))
 
 
+def test_the_refusals_of_many_followers_do_not_hide_the_leaders_silence():
+    story = Story()
+    story.begin("c0", "get")
+    for _ in range(2):
+        for follower in "0123":
+            story.rpc("c0", follower, "KV.get", {"key": "a"}, err="WRONG_LEADER")
+        story.send("c0", "4", "KV.get", key="a")
+    golden("\n".join(story.clues(waiting.what_a_clerk_hears)))
+
+
+def test_the_requests_that_are_not_listed_are_counted():
+    story = Story()
+    story.lock_call("c0", "acquire", "get a", "get b", "get c", "get d", "get e")
+    golden("\n".join(story.clues(waiting.what_a_clerk_hears)))
+
+
+@pytest.mark.parametrize(("call", "text"), [("start", "applies 1: x"), ("submit", "Raft delivers 1: x")])
+def test_a_students_service_is_not_said_to_apply_what_is_only_in_its_queue(call, text):
+    story = Story()
+    story.begin("0", call)
+    story.add(Applied, "0", encode(Record("ApplyMsg", {"command_valid": True, "command": "x", "command_index": 1})))
+    assert read(story.events).notes[-1].text == text
+
+
+def test_a_candidate_with_enough_votes_is_not_called_a_leader():
+    story = Story()
+    story.rpc("0", "1", VOTE, vote(1), term=1, vote_granted=True)
+    story.now_ms += 500
+    story.send("0", "1", VOTE, **vote(2))
+    [clue] = story.clues(electing.late_first_heartbeat)
+    golden(clue)
+
+
 def test_the_requests_of_a_call_that_has_returned_are_not_counted():
     story = Story()
     story.lock_call("c0", "get", "get earlier")

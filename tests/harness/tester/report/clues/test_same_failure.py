@@ -8,10 +8,12 @@ from labrpc.base.code_rules import FIGURE_2, THREADS_SURVIVE
 from labrpc.wire.codec import Record, encode
 from labrpc.wire.journal import Applied, Booted, Stopped
 from labrpc.wire.races import Access, Race
-from tester.judge.applied_commands import SAME_COMMAND
+from tester.judge.applied_commands import IN_ORDER, SAME_COMMAND
 from tester.judge.elections import ONE_VOTE
 from tester.judge.following import KEEPS_ACKNOWLEDGED
+from tester.judge.progress import LEADER_IN_TIME
 from tester.judge.recoverable import RECOVERABLE
+from tester.judge.saved_first import VOTE_SAVED
 from tester.judge.trace.journal_reader import read
 from tester.judge.trace.snapshot_sources import SnapshotSource
 from tester.report.causes.chain import ChainLine, Link
@@ -19,11 +21,12 @@ from tester.report.causes.find_causes import Causes
 from tester.report.causes.influence import Influence
 from tester.report.clues.breaches import can_explain
 from tester.report.clues.clue import Clue
+from tester.report.clues.racing import relevant_races
 from tester.report.clues.refusing import conflict_kept
 from tester.report.clues.relevance import Relevance
 from tester.report.failures.relevant_remarks import relevant_remarks
 from tests.harness.tester.report.clues.test_claims import APPEND, Story, append
-from tests.harness.tester.report.clues.test_relevance import INSTALL, judged, snapshot
+from tests.harness.tester.report.clues.test_relevance import INSTALL, apply, judged, snapshot
 
 
 @pytest.mark.parametrize(("hosts", "is_admitted"), [("10", True), ("01", True), ("0", True), ("20", False)])
@@ -136,3 +139,31 @@ def test_a_snapshot_comes_from_the_leader_or_the_disk_of_this_incarnation(saved_
         story.send("0", "1", INSTALL, **snapshot(1, sent_index))
     story.add(Applied, "1", encode(Record("ApplyMsg", {"snapshot_valid": True, "snapshot": data, "snapshot_index": 5})))
     assert read(story.events).notes[-1].snapshot_source is source
+
+
+def test_a_snapshot_after_a_command_may_not_be_the_one_from_the_disk():
+    story = Story()
+    story.add(Booted, "1", 2, 10, 9)
+    apply(story, "1", 6)
+    story.add(Applied, "1", encode(Record("ApplyMsg", {"snapshot_valid": True, "snapshot": b"s", "snapshot_index": 6})))
+    assert read(story.events).notes[-1].snapshot_source is SnapshotSource.UNKNOWN
+
+
+@pytest.mark.parametrize(("later_ms", "is_admitted"), [(10, True), (7000, False)])
+def test_a_fact_is_no_clue_to_a_wrong_index_if_the_server_has_long_gone_on_in_order(later_ms, is_admitted):
+    story = Story()
+    story.rpc("0", "1", APPEND, append(1, 0, 1), term=1, success=True)
+    apply(story, "1", 1)
+    story.now_ms += later_ms
+    apply(story, "1", 3)
+    relevance = Relevance(judged(story, IN_ORDER.broken("", "1")))
+    assert relevance.admits(Clue("", (1,), ("1",))) == is_admitted
+
+
+def test_a_race_on_a_timer_is_no_clue_to_a_breach_of_safety():
+    tick = Access("raft/raft.py", 10, "Raft.ticker", True)
+    reset = Access("raft/raft.py", 40, "Raft.postpone_election", True, ("mu",))
+    races = [Race("Raft.election_elapsed", tick, reset, host="0")]
+
+    assert relevant_races(judged(Story(), LEADER_IN_TIME.broken("", "0")), races, 0) == races
+    assert relevant_races(judged(Story(), VOTE_SAVED.broken("", "0")), races, 0) == []

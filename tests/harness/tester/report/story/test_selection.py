@@ -254,7 +254,7 @@ def test_a_submit_comes_with_what_was_applied_and_with_the_new_leader():
         "0 submit('dec') begins",
         "2 acts as leader, term 2",
         "0 receives term 2",
-        "0 applies 1: inc",
+        "0 Raft delivers 1: inc",
         "x 0 submit('dec') returns ('OK', 1)",
     ]
 
