@@ -101,9 +101,15 @@ class PlainValues:
                 return f"{type(value).__name__}(…)"
             texts = ((name, self.brief(field, is_inner=True)) for name, field in fields.items())
             return f"{type(value).__name__}({', '.join([f'{name}={text}' for name, text in texts if text])})"
+        return self._brief_container(value, kind, base, is_inner=is_inner)
+
+    def _brief_container(self, value: Any, kind: int, base: Any, *, is_inner: bool) -> str:
         count, items = base.__len__(value), dict.values(value) if kind == MAPPING else base.__iter__(value)
         if count <= _MOST_ITEMS and all(self.kind(item) == PLAIN for item in items):
             return self.text(value)
+        if base is tuple and count == 2 and not is_inner:  # a function's two results, such as a reply and a flag
+            parts = (self.brief(item, is_inner=True) or "…" for item in tuple.__iter__(value))
+            return f"({', '.join(parts)})"
         return "<1 item>" if count == 1 else f"<{count} items>"
 
     def text(self, value: Any, room: int = 200) -> str:

@@ -32,6 +32,7 @@ __all__ = [
     "loss_text",
     "request_text",
     "result_text",
+    "returned_text",
     "words",
 ]
 
@@ -247,6 +248,13 @@ def _entries(entries: list[Any], previous: int) -> str:
     if len(entries) > _MOST_ITEMS:
         lines.append(f"… {len(entries) - _MOST_ITEMS} more, up to {previous + len(entries)}")
     return "\n".join(lines)
+
+
+def returned_text(method: str, result: Any, most: int) -> str:
+    """Formats the result of a test's call. A host sends the result of a put or a commit as text, even if it is None."""
+    if method in ("put", "commit") and isinstance(result, str):
+        return shortened(result, most)
+    return words(result, most)
 
 
 def words(value: Any, most: int = _MOST_CHARACTERS) -> str:

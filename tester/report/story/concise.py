@@ -58,7 +58,9 @@ def _with_joined_answers(subject: Subject, events: Sequence[StoryEvent]) -> list
             rows.append(_Row(event))
         else:
             request = rows[place].event
-            joined = replace(request, text=f"{request.text}: {event.text}", call=request.call or event.call)
+            # Any other answer could be taken for one more field of the request.
+            text = f"{request.text}: OK" if event.text == "OK" else f"{request.text} (answered {event.text})"
+            joined = replace(request, text=text, call=request.call or event.call)
             rows[place] = _Row(joined, exchange, is_the_servers=bool(event.call))
     return rows
 

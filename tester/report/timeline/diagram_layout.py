@@ -71,6 +71,8 @@ class Row:
     @property
     def who(self) -> str:
         """Names the row's hosts, as in "0 → 1, 2"."""
+        if len(self.hosts) == 1 and self.hosts == self.targets:
+            return f"{self.hosts[0]} to itself"
         return " → ".join(_listed(hosts) for hosts in (self.hosts, self.targets) if hosts)
 
 

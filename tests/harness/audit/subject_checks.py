@@ -96,7 +96,8 @@ class _Run:
     def has_label(self, row: StoryEvent) -> bool:
         """A row that joins a request with its answer also claims that both have arrived."""
         message = self._sent[self._events[row.order - 1].message]
-        asked, *answered = re.split(r"(?<!'): |(?<='): (?![\d'\[].*\})", row.text, maxsplit=1)
+        text = re.sub(r" \(answered (.*)\)$", r": \1", row.text)
+        asked, *answered = re.split(r"(?<!'): |(?<='): (?![\d'\[].*\})", text, maxsplit=1)
         if not answered:
             return _is_label_of(asked, message)
         request = self._sent.get(message.reply_to, message)

@@ -6,6 +6,7 @@ import textwrap
 
 import pytest
 
+from labrpc.analysis.recording.plain_values import PlainValues
 from labrpc.analysis.recording.recording import Recording
 from labrpc.wire.journal import Applied, Saving, Sent
 from tester.clusters.cluster import Cluster
@@ -135,3 +136,12 @@ def test_the_run_stays_the_same_and_its_events_have_lines(test):
     assert len(of_the_code) > 20
     assert [origins[order].host for order, _ in of_the_code] == [host for _, host in of_the_code]
     assert any(order in origins for order, event in events if type(event) is Applied) == (test != "test_word_count")
+
+
+@pytest.mark.parametrize(
+    ("value", "text"),
+    [(([[1]], True), "(<1 item>, True)"), ((object(), False), "(…, False)"), (([], [], []), "<3 items>")],
+    ids=["a list and a flag", "no data", "no pair"],
+)
+def test_both_parts_of_a_pair_are_shown(value, text):
+    assert PlainValues([]).brief(value) == text

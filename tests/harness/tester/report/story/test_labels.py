@@ -5,6 +5,7 @@ from __future__ import annotations
 import pytest
 
 from labrpc.wire.codec import Record
+from tester.judge.trace.message_text import returned_text
 from tester.judge.trace.raft_exchanges import INSTALL
 from tester.judge.trace.run_elements import Message
 from tester.report.story.labels import Detail, label
@@ -80,3 +81,8 @@ def test_only_a_workers_task_loses_its_unset_fields(asker, expected):
     task = Record("Task", {"number": 0, "file": "", "maps": 0})
 
     assert label(Message(2, 1, "0", asker, "Coordinator.ask", 0, 0, task), None) == expected
+
+
+@pytest.mark.parametrize(("method", "text"), [("put", "None"), ("commit", "None"), ("submit", "'None'")])
+def test_a_result_that_only_the_host_has_made_a_string_gets_no_quotes(method, text):
+    assert returned_text(method, "None", 40) == text

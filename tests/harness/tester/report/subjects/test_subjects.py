@@ -139,3 +139,11 @@ def test_two_configurations_in_one_value_are_both_found():
 
     assert configurations_in(msgspec.json.encode([*map(str, both)]).decode()) == both
     assert configurations_in("[4,[1],{}]") == []
+
+
+def test_a_request_of_a_server_to_itself_says_so_and_sets_its_answer_apart(report_of):
+    layout = Layout(report_of("coordinator-snapshot-misses-decisions").story, 5)
+
+    label = next(layout.label(row) for row in layout.rows() if "decide" in row.text)
+    assert label.startswith("1.1 to itself: ")
+    assert label.endswith(", COMMITTED (answered COMMITTED)")
