@@ -29,8 +29,9 @@ from tester.report.causes.chain import ChainLine
 from tester.report.failures.code_section import code_lines
 from tester.report.failures.log_lines import ESCAPES
 from tester.report.failures.report import Report
-from tester.report.failures.report_sections import Sections, title_line
+from tester.report.failures.report_sections import Sections, story_lines, title_line
 from tester.report.failures.short_report import verdict_box
+from tester.report.omissions import STORY
 
 __all__ = ["LastScreen", "Opening", "replay_line"]
 
@@ -48,22 +49,31 @@ class Opening(NamedTuple):
         boxes: the box with the verdict and its best clue, with less and less of the evidence.
         raised: the line that raised the verdict's exception, with its values.
         statement: the marked statement of the report's first call, if no line has raised.
+        story_without_roles: the diagram for a screen that cuts its first events. The roles above the lanes are those
+            before the first event, and may be false of the first event that remains.
     """
 
     boxes: Sequence[str] = ()
     story: str = ""
     raised: str = ""
     statement: str = ""
+    story_without_roles: str = ""
 
     @classmethod
     def of(cls, report: Report, failing_line: ChainLine | None, *, colour: bool, columns: int) -> Opening:
         parts = Sections(report, colour=colour, columns=columns)
         versions = (Sections(version, colour=colour, columns=columns) for version in _with_less_evidence(report))
         boxes = [parts.rendered(verdict_box(version)) for version in versions]
-        story = parts.rendered(parts.story())
+        opening = cls(boxes, parts.rendered(parts.story()), story_without_roles=_story_without_roles(parts))
         if failing_line is not None:
-            return cls(boxes, story, raised=parts.rendered(_raised_lines(failing_line, parts.width)))
-        return cls(boxes, story, statement=parts.rendered(_marked_statement(parts, colour)))
+            return opening._replace(raised=parts.rendered(_raised_lines(failing_line, parts.width)))
+        return opening._replace(statement=parts.rendered(_marked_statement(parts, colour)))
+
+
+def _story_without_roles(parts: Sections) -> str:
+    story = parts.names.in_story(parts.report.story)
+    story = msgspec.structs.replace(story, lanes=[msgspec.structs.replace(lane, standing="") for lane in story.lanes])
+    return parts.rendered(parts.guarded(STORY, lambda: story_lines(story, parts.width)))
 
 
 def _marked_statement(parts: Sections, colour: bool) -> Iterator[Text]:
@@ -125,12 +135,15 @@ class LastScreen:
         return next((box for box in self._boxes if len(box) <= room), self._boxes[-1])
 
     def _explanation(self, room: int) -> list[str]:
-        story = _lines(self._opening.story)
         if raised := _lines(self._opening.raised):  # the diagram says little about an exception
-            return [*_fitted(story, room - len(raised)), *raised] if len(raised) <= room else []
-        diagram = _fitted(story, room)
+            return [*self._diagram(room - len(raised)), *raised] if len(raised) <= room else []
+        diagram = self._diagram(room)
         statement = _lines(self._opening.statement)
         return [*diagram, *statement] if len(diagram) + len(statement) <= room else diagram
+
+    def _diagram(self, room: int) -> list[str]:
+        story = _lines(self._opening.story)
+        return story if len(story) <= room else _fitted(_lines(self._opening.story_without_roles), room)
 
 
 def _lines(text: str) -> list[str]:

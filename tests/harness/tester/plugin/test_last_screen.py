@@ -120,7 +120,8 @@ def block_of(story, rows, monkeypatch, boxes=("the box",), **parts):
     monkeypatch.setenv("LINES", str(rows))
     lines = []
     reporter = SimpleNamespace(write_line=lines.append, write_sep=lambda *args, **looks: None)
-    LastScreen("test_x", "wrong", "pytest", Opening(boxes, "\n".join(story), **parts), 80).write(reporter, 4)
+    opening = Opening(boxes, "\n".join(story), story_without_roles="\n".join(story))._replace(**parts)
+    LastScreen("test_x", "wrong", "pytest", opening, 80).write(reporter, 4)
     return lines
 
 
@@ -135,6 +136,15 @@ def test_a_low_terminal_keeps_the_headings_and_the_last_whole_events(monkeypatch
 
     assert (box, replay.split()) == ("the box", ["replay", "pytest"])
     assert story == [*headings, "      … (the report above has the earlier events)", *EVENTS[-4:]]
+
+
+@pytest.mark.slow
+def test_a_diagram_that_is_cut_does_not_keep_the_roles_from_before_its_first_event():
+    whole, cut = ("\n".join(last_screen(80, rows, "-n0")).partition("start here: ")[2] for rows in (60, 21))
+
+    roles = re.compile(r"(?m)^ {8,}(follower|candidate|leader), term")
+    assert ("earlier events" in whole, bool(roles.search(whole))) == (False, True), whole
+    assert ("earlier events" in cut, bool(roles.search(cut))) == (True, False), cut
 
 
 @pytest.mark.parametrize(("rows", "is_shown"), [(10, False), (26, True)])
