@@ -6,6 +6,7 @@ from types import SimpleNamespace
 
 import pytest
 
+from labrpc.hosts.code.libraries import finder
 from labrpc.wire.journal import Faulted
 from tester.clusters.own.find_project import ProjectSettings
 from tester.clusters.own_cluster import OwnCluster
@@ -49,6 +50,13 @@ class Server:
     def write(self, *names):
         for name in names:
             open(name, "w").close()
+
+    def serve_after_an_import(self):
+        self.load()
+        self.serve()
+
+    def load(self):
+        import msgspec
 
 class Handler(socketserver.BaseRequestHandler):
     def handle(self):
@@ -118,9 +126,9 @@ def two_tickets(*requests, pause=1.0, program="serve"):
     return script
 
 
-def asserted_ticket(*requests):
+def asserted_ticket(*requests, program="serve"):
     def script(cluster):
-        cluster.spawn(cluster.server(0).serve)
+        cluster.spawn(getattr(cluster.server(0), program))
         cluster.sleep(0.1)
         assert cluster.client("kiosk:Client").take(*requests) == 2
 
@@ -193,3 +201,13 @@ def test_an_answer_for_which_the_client_no_longer_waits_does_not_hide_the_code(r
         assert cluster.client("kiosk:Client").retry() == 1
 
     assert "echo_slowly_at_first" in [call.name for call in report_of(script).causes.brief_chain]
+
+
+def test_a_warning_about_native_code_does_not_bring_its_import_into_the_report(report_of, monkeypatch):
+    monkeypatch.setattr(finder, "_ONLY_COMPUTE", ())  # msgspec then gets the warning
+
+    report = report_of(asserted_ticket("take", program="serve_after_an_import"))
+
+    assert "native" in {note.topic for note in report.trace.notes}
+    assert report.causes.chain
+    assert [line for call in report.causes.chain for line in call.lines if "import" in line.text] == []
