@@ -60,8 +60,9 @@ def test_ci_fails_where_bubblewrap_is_installed_but_namespaces_are_refused(pytes
     assert (result.ret, "could not run" in result.stdout.str()) == (pytest.ExitCode.TESTS_FAILED, True)
 
 
-def test_ci_runs_each_tier_with_strict_skips_but_a_plain_make_does_not(tmp_path):
-    """Runs a copy of .ci/run in which make and pytest only print their commands, and nothing is installed."""
+@pytest.fixture
+def commands_of(tmp_path):
+    """A function that runs .ci/run or make in a copy, where they only print their commands and install nothing."""
     shutil.copytree(ROOT / ".ci", tmp_path / ".ci")
     shutil.copy(ROOT / "Makefile", tmp_path)
     (tmp_path / "tests/harness").mkdir(parents=True)
@@ -74,10 +75,21 @@ def test_ci_runs_each_tier_with_strict_skips_but_a_plain_make_does_not(tmp_path)
         (programs / name).chmod(0o755)
     (programs / "python3").symlink_to(sys.executable)
 
-    def are_strict(*command):
+    def commands(*command):
         variables = {**os.environ, "PATH": f"{programs}{os.pathsep}{os.environ['PATH']}"}
-        printed = subprocess.check_output(command, cwd=tmp_path, env=variables, text=True).replace("\\\n", "")
-        return ["--strict-skips" in line for line in re.findall(r"pytest .*--seed.*", printed)]
+        return subprocess.check_output(command, cwd=tmp_path, env=variables, text=True).replace("\\\n", "")
+
+    return commands
+
+
+def test_ci_runs_lint_but_a_plain_make_test_does_not(commands_of):
+    for check in ("mypy", "ruff check"):
+        assert (check in commands_of("bash", ".ci/run"), check in commands_of("make", "test")) == (True, False)
+
+
+def test_ci_runs_each_tier_with_strict_skips_but_a_plain_make_does_not(commands_of):
+    def are_strict(*command):
+        return ["--strict-skips" in line for line in re.findall(r"pytest .*--seed.*", commands_of(*command))]
 
     assert are_strict("bash", ".ci/run") == [True, True, True, True]
     assert are_strict("make", "test", "test-slow") == [False, False, False]
