@@ -10,7 +10,7 @@ from typing import NamedTuple
 from tester.judge.trace.packet_text import grpc_frame_of, packet_of
 from tester.judge.trace.run_elements import Call, Message, RunTrace
 
-__all__ = ["is_a_session", "outline_of_a_session"]
+__all__ = ["answers_of_a_session", "outline_of_a_session"]
 
 _MOST_PACKETS = 3
 """Of a long request or answer, such as a file, an outline has only this many packets."""
@@ -50,19 +50,23 @@ def _exchanges_of(trace: RunTrace, call: Call) -> list[_Exchange]:
     return exchanges
 
 
-def is_a_session(trace: RunTrace, call: Call) -> bool:
-    """Whether one server has answered different requests of `call`, so that any answer may have decided its result.
+def answers_of_a_session(trace: RunTrace, call: Call) -> list[Message]:
+    """Returns the last sent packet of each answer to a request of `call`, or [] if `call` is no session.
 
-    A client that only repeats its request, or moves on to another server, has its result from the last answer.
+    In a session, one server has answered different requests, so any answer may have decided the result. A client that
+    only repeats its request, or moves on to another server, has its result from the last answer.
     """
     answered = [exchange for exchange in _exchanges_of(trace, call) if exchange.request and exchange.answer]
     requests = {(exchange.server, b"".join(map(_data_of, exchange.request))) for exchange in answered}
-    return len(requests) > len({exchange.server for exchange in answered})
+    is_a_session = len(requests) > len({exchange.server for exchange in answered})
+    if not is_a_session:
+        return []
+    return [max(exchange.answer, key=lambda packet: packet.order) for exchange in answered]  # packets may overtake
 
 
 def outline_of_a_session(trace: RunTrace, call: Call) -> list[Message]:
     """Returns the first packets of each request and answer of `call`, or [] if it is no session."""
-    if not is_a_session(trace, call):
+    if not answers_of_a_session(trace, call):
         return []
     packets = []
     for exchange in _exchanges_of(trace, call):

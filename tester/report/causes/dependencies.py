@@ -19,6 +19,7 @@ from typing import NamedTuple
 from labrpc.analysis.recording.recording import Origin
 from labrpc.analysis.recording.trail import MADE, Received, Trail
 from tester.report.causes.code_facts import Code, CodeFacts, Uses, uses_of
+from tester.report.causes.serving_loops import end_of_the_handler, serves
 from tester.report.causes.steps import ANY_ITEM, Frame, Step, Steps
 
 __all__ = ["NO_VALUE", "Dependencies", "Edge", "Question"]
@@ -89,7 +90,10 @@ class Dependencies:
         self._edges: dict[Question, dict[Edge, list[Question]]] = {}
 
     def step_of(self, origin: Origin) -> Step | None:
-        return self.incarnations[origin.trail].before(origin.step, "".join(origin.stack[:1]))
+        step = self.incarnations[origin.trail].before(origin.step, "".join(origin.stack[:1]))
+        if step is not None and serves(step):
+            return end_of_the_handler(step, origin.step) or step
+        return step
 
     def reaction_to(self, origin: Origin, host: str) -> list[Step]:
         """Returns the steps with which `host` handled the message that was made at `origin`."""

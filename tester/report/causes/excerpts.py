@@ -9,12 +9,13 @@ from __future__ import annotations
 import ast
 from collections import deque
 from collections.abc import Callable, Iterator, Mapping
+from itertools import takewhile
 from typing import NamedTuple
 
 from labrpc.hosts.code.recorded_values import RESULT
 from tester.report.causes.code_facts import Code, uses_of
 from tester.report.causes.guards import last_whole_iteration
-from tester.report.causes.serving_loops import start_of_serving
+from tester.report.causes.serving_loops import serves, start_of_serving
 from tester.report.causes.steps import Frame, Step, Values
 
 __all__ = ["Excerpt", "Row", "is_accessor", "is_informative"]
@@ -156,8 +157,8 @@ class Excerpt:
 
 
 def _path_of(step: Step) -> list[Step]:
-    """Returns `step` and its callers. If the service's own thread calls `do_op`, that has a heading of its own."""
-    path = step.callers()
+    """Returns `step` and its callers. If a loop calls a library's handler or `do_op`, that has a heading of its own."""
+    path = [step, *takewhile(lambda caller: not serves(caller), step.callers()[1:])]
     if step.frame.received is not None and not path[-1].turns:  # a handler
         return path
     ends = (number for number, caller in enumerate(path, 1) if caller.code.function.endswith(".do_op"))

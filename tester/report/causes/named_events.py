@@ -15,12 +15,12 @@ from tester.judge.trace.faults import PAUSE
 from tester.judge.trace.packet_text import packet_of
 from tester.judge.trace.payload_decoding import err_of
 from tester.judge.trace.run_elements import RAFT, Call, Message, RoleSpan, RunTrace
-from tester.judge.trace.socket_exchanges import is_a_session
+from tester.judge.trace.socket_exchanges import answers_of_a_session
 from tester.report.clues.rule_groups import is_about_rafts_safety
 
 __all__ = [
     "answerers",
-    "blames_a_session",
+    "blamed_session",
     "changes_of_leader",
     "deciding_reply",
     "is_above_raft",
@@ -60,13 +60,14 @@ def answerers(trace: RunTrace, verdict: Verdict) -> set[str]:
     return {message.source for message in trace.messages.values() if message.order in answers}
 
 
-def blames_a_session(trace: RunTrace, verdict: Verdict) -> bool:
-    """Whether the verdict is about the result of an operation whose deciding exchange is unknown."""
+def blamed_session(trace: RunTrace, verdict: Verdict) -> Call | None:
+    """Returns the operation whose result the verdict is about, if its deciding exchange is unknown."""
     if not verdict.breaks(LINEARIZABLE, ASSERTION):
-        return False
+        return None
     # A plain `assert` names no event, and the search for code would begin at the last result.
     result = verdict.blamed_event or max((call.end_order for call in trace.calls), default=0)
-    return any(call.end_order == result and is_clerk(call.host) and is_a_session(trace, call) for call in trace.calls)
+    culprits = (call for call in trace.calls if call.end_order == result and is_clerk(call.host))
+    return next((call for call in culprits if answers_of_a_session(trace, call)), None)
 
 
 def span_of(trace: RunTrace, verdict: Verdict) -> range:

@@ -4,13 +4,31 @@ from __future__ import annotations
 
 import ast
 
+from labrpc.analysis.recording.trail import Received
 from tester.report.causes.steps import Step
 
-__all__ = ["start_of_serving"]
+__all__ = ["end_of_the_handler", "serves", "start_of_serving"]
 
 _SERVING = frozenset({"handle_request", "serve_forever"})
 """The methods of `socketserver` that call a handler."""
 _LISTENING = frozenset({"accept", "recvfrom", "select"})
+
+
+def serves(step: Step) -> bool:
+    """Whether `step` runs a library's loop over requests. The handlers of all requests are then its callees."""
+    return not _SERVING.isdisjoint(step.code.calls)
+
+
+def end_of_the_handler(serving: Step, position: int) -> Step | None:
+    """Returns the last step of the handler whose result the loop `serving` sends at trail `position`, as WSGI does.
+
+    Returns None if the library answers on its own, because no handler has run since the request arrived.
+    """
+    handler = next((frame for frame in reversed(serving.callees) if frame.end <= position), None)
+    if handler is None:
+        return None
+    later_entries = (serving.of.trail[entry] for entry in serving.entries if handler.end < entry < position)
+    return None if any(type(entry) is Received for entry in later_entries) else handler.steps[-1]
 
 
 def start_of_serving(handling: Step) -> int:
@@ -19,7 +37,7 @@ def start_of_serving(handling: Step) -> int:
     if received is not None and received.value:  # an RPC; the data of a socket has no value
         return 0
     for caller in reversed(handling.callers()[1:]):
-        if not _SERVING.isdisjoint(caller.code.calls):
+        if serves(caller):
             return caller.position + 1
     for caller in reversed(handling.callers()):
         for loop in caller.code.loops:

@@ -29,7 +29,7 @@ from tester.judge.linearizability import rival_events
 from tester.judge.progress import LEADER_IN_TIME, SAME_TERM
 from tester.judge.trace.run_elements import Call, Note, RunTrace
 from tester.report.causes.find_causes import Causes
-from tester.report.causes.named_events import answerers, is_above_raft
+from tester.report.causes.named_events import answerers, blamed_session, is_above_raft
 from tester.report.clues.rule_groups import STALLED
 from tester.report.story import listing, wording
 from tester.report.story.background import add_faults, add_held_threads, add_roles, folds, move_overtaken_arrows
@@ -73,6 +73,8 @@ def story_of(
     is_concise = subject is not None and subject.is_concise
     draft = Draft(trace, verdict, _last_event(trace, verdict), _detail_for(verdict), is_concise=is_concise)
     _add_verdict(draft)
+    if session := blamed_session(trace, verdict):  # a plain `assert` does not name it
+        draft.add_event(session.end_order)
     for number in remarked:
         if number <= draft.last:
             draft.add_event(number)

@@ -143,12 +143,13 @@ def test_each_result_that_may_be_wrong_is_marked(report_of, pause, marked_clerks
 
 
 @pytest.mark.parametrize("script", [two_tickets, asserted_ticket])
-def test_a_session_has_all_its_exchanges_and_no_code(report_of, script):
+def test_a_session_has_all_its_exchanges_and_the_code_behind_each_answer(report_of, script):
     report = report_of(script("hello", "take", "quit"))
 
     labels = [event.text.strip("'") for event in report.story.events if event.kind in ARROWS and "'" in event.text]
     assert labels[-7:] == ["welcome", "hello", "fine", "take", "1", "quit", "fine"]
-    assert not report.causes.chain
+    answers = [line.outcome for call in report.causes.brief_chain for line in call.lines if line.site == "kiosk.py:14"]
+    assert [answer.partition(":")[0] for answer in answers] == ["b'fine'", "b'1'", "b'fine'"]
 
 
 @pytest.mark.parametrize("requests", [["take"], ["take", "take"]], ids=["once", "repeated"])
