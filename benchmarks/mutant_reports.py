@@ -1,42 +1,56 @@
-"""Do the reports of mutants cite their faulty lines, and what do they cost? `python -m benchmarks.mutant_reports 0`.
+"""Do the reports of mutants cite their faulty lines, and how long are they? `python -m benchmarks.mutant_reports`.
 
-It measures as `tester mutants` does, but starts from the failing test and seed that mutant_list.md lists. A hash of
-their names splits the mutants into two halves: 0 is for work on the reports, and 1 is held out to measure them.
+Each mutant runs with the test and the seed that mutant_list.md lists. The inputs of its report are cached (see
+tests/harness/saved_failures.py), so after a change in tester/report only the reports are made again. To judge a change:
+
+    python -m benchmarks.mutant_reports --save before.json
+    python -m benchmarks.mutant_reports --compare before.json
+
+The measured text is what `pytest --keep-no-failures` prints. A hash of their names splits the mutants into two halves:
+0 is for work on the reports, and 1 is held out to measure them.
 """
 
 from __future__ import annotations
 
 import argparse
-import functools
-import os
 import re
 import statistics
-import subprocess
+import sys
+import traceback
 import zlib
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from concurrent.futures import ProcessPoolExecutor
 from pathlib import Path
-from typing import Any, NamedTuple
 
-from tester.engine.graded import graded_test
+import msgspec
+
 from tester.instructor import mutants
-from tester.instructor.matrix.report_figures import ReportFigures, ReportSummary, figures_of, printed_report
+from tester.instructor.matrix.report_figures import figures_of
+from tests.harness.rebuilt_reports import RebuiltReport, case_of_mutant
+from tests.harness.saved_failures import ROOT, saved_failure
 
-ROOT = Path(__file__).resolve().parent.parent
-
-_LISTS = "benchmarks/mutant_list.md", "benchmarks/late_mutants.md", "docs/mutants.md"
-"""The pages that list failing runs. Only checkouts before 0.4.0 have the last one."""
+_LISTS = "benchmarks/mutant_list.md", "benchmarks/late_mutants.md"
 
 _ROW = re.compile(r"^\| `([\w-]+)`: .*? \| `(test_\w+)` \| seed (\d+): ", re.MULTILINE)
+_FIRST_CALL = re.compile(r"^\[1\] .*?(?=^\[2\] |^$)", re.MULTILINE | re.DOTALL)
 
 
-class Measured(NamedTuple):
-    """A failing run. `cpu_s` is that of the run, its report and its page, without the start of pytest."""
+class Measured(msgspec.Struct, frozen=True):
+    """The figures of one mutant's default report; see `ReportFigures`."""
 
     part: str
-    text: str
-    figures: ReportFigures
-    cpu_s: float
+    cites: bool
+    cites_in_first_call: bool
+    lines: int
+
+    @property
+    def citation(self) -> str:
+        if self.cites_in_first_call:
+            return "first call"
+        return "cited" if self.cites else "MISSED"
+
+    def __str__(self) -> str:
+        return f"{self.citation:10} {self.lines:3} lines"
 
 
 def catches(root: Path) -> dict[str, tuple[str, int]]:
@@ -48,93 +62,123 @@ def catches(root: Path) -> dict[str, tuple[str, int]]:
     return {name: (test, int(seed)) for name, test, seed in rows}
 
 
-def measure(name: str, root: Path, more_seeds: int) -> Measured | None:
-    """The first failure of a mutant in the checkout `root`, from the listed seed on; None if there is none."""
-    test, seed = catches(root)[name]
-    mutant = mutants.find(root / mutants.FOLDER, name)
-    text, cpu_s = _run(root, mutant, test, f"--seed={seed}")
-    for other in range(seed + 1, seed + 1 + more_seeds):
-        if not text:
-            text, cpu_s = _run(root, mutant, test, f"--seed={other}")
-    if not text:
+def report_of(mutant: mutants.Mutant, test: str, seeds: range) -> str:
+    """Returns the default report of the first of `seeds` with which `mutant` fails, or "" if there is none."""
+    for seed in seeds:
+        case = case_of_mutant(mutant, test, seed)
+        if (failure := saved_failure(case)) is not None:
+            return RebuiltReport(case, failure).default()
+    return ""
+
+
+def measure(mutant: mutants.Mutant, report: str) -> Measured:
+    solution = mutant.solution(ROOT)
+    figures = figures_of(report, solution)
+    first_call = _FIRST_CALL.search(report)
+    cites_in_first_call = first_call is not None and figures_of(first_call[0], solution).cites
+    return Measured(mutant.part, figures.cites, cites_in_first_call, figures.lines)
+
+
+def table(reports: Sequence[Measured]) -> str:
+    """Returns a row of totals for each part, and one for all parts."""
+    parts = sorted({report.part for report in reports})
+    reports_by_title = {part: [report for report in reports if report.part == part] for part in parts}
+    rows = ["part  reports  cited  in the first call  median lines"]
+    for title, group in {**reports_by_title, "all": reports}.items():
+        cited = sum(report.cites for report in group)
+        first = sum(report.cites_in_first_call for report in group)
+        median = statistics.median(report.lines for report in group)
+        rows.append(f"{title:4}  {len(group):7}  {cited:5}  {first:17}  {median:12g}")
+    return "\n".join(rows)
+
+
+def comparison(before: Mapping[str, Measured], now: Mapping[str, Measured]) -> str:
+    """Lists the mutants whose citation has changed, and the totals of those mutants that both measurements have."""
+    names = [name for name in now if name in before]
+    if not names:
+        return "none of these mutants is among the saved figures"
+    changed_names = [name for name in names if before[name].citation != now[name].citation]
+    return "\n".join(
+        [
+            f"{len(changed_names)} of the {len(names)} mutants in both measurements are cited differently",
+            *(f"{now[name].part} {name:56} {before[name]}  ->  {now[name]}" for name in changed_names),
+            f"\nbefore\n{table([before[name] for name in names])}",
+            f"\nnow\n{table([now[name] for name in names])}",
+        ]
+    )
+
+
+def _measure_one(mutant: mutants.Mutant, test: str, seeds: range, keep: Path | None) -> Measured | None:
+    report = report_of(mutant, test, seeds)
+    if not report:
         return None
-    return Measured(mutant.part, text, figures_of(text, mutant.solution(root)), cpu_s - _start_s(root))
+    if keep is not None:
+        keep.mkdir(parents=True, exist_ok=True)
+        (keep / f"{mutant.name}.txt").write_text(f"{report}\n{mutant.difference(ROOT)}\n", encoding="utf-8")
+    return measure(mutant, report)
 
 
-def _run(root: Path, mutant: mutants.Mutant, name: str, option: str) -> tuple[str, float]:
-    def start(arguments: Sequence[str], **options: Any) -> subprocess.Popen[Any]:
-        env = {**options.pop("env"), "PYTHONPATH": str(root)}  # two checkouts may share one environment
-        return subprocess.Popen([root / ".venv" / "bin" / "pytest", *arguments], env=env, **options)
-
-    before = sum(os.times()[2:4])
-    test = graded_test(name)
-    text = printed_report(mutant.solution(root), test, option, start=start, folder=(root / test.file).parent)
-    return text, sum(os.times()[2:4]) - before
-
-
-@functools.cache
-def _start_s(root: Path) -> float:
-    mutant = mutants.find(root / mutants.FOLDER, "double-vote")
-    return min(_run(root, mutant, "test_initial_election", "--collect-only")[1] for _ in range(2))
-
-
-def _chosen(options: argparse.Namespace, roots: Sequence[Path]) -> list[str]:
-    parts = {mutant.name: mutant.part for mutant in mutants.load_all(ROOT / mutants.FOLDER)}
-    known = set(options.only or parts).intersection(parts, *map(catches, roots))
-    names = [name for name in catches(ROOT) if name in known and zlib.crc32(name.encode()) % 2 == options.half]
-    names = [name for name in names if not options.part or parts[name] in options.part]
+def _chosen(options: argparse.Namespace) -> list[mutants.Mutant]:
+    mutant_by_name = {mutant.name: mutant for mutant in mutants.load_all(ROOT / mutants.FOLDER)}
+    names = [name for name in catches(ROOT) if name in mutant_by_name]
+    if unknown := set(options.only or ()).difference(names):
+        sys.exit(f"no failing run is listed for {', '.join(sorted(unknown))}; see {_LISTS[0]}")
+    if options.only:
+        names = [name for name in names if name in options.only]
+    if options.half is not None:
+        names = [name for name in names if zlib.crc32(name.encode()) % 2 == options.half]
+    if options.part:
+        names = [name for name in names if mutant_by_name[name].part in options.part]
     count = min(options.sample or len(names), len(names))
-    return [names[number * len(names) // count] for number in range(count)]
+    return [mutant_by_name[names[number * len(names) // count]] for number in range(count)]
 
 
-def _cell(run: Measured | None) -> str:
-    if run is None:
-        return "does not fail"
-    cites = "cites " if run.figures.cites else "MISSES"
-    return f"{run.part} {cites} {run.figures.lines:3} lines {run.figures.functions:2} functions {run.cpu_s:5.1f} s"
-
-
-def _print_summary(root: Path, runs: Sequence[Measured]) -> None:
-    print(f"\n{root}")
-    for part in dict.fromkeys(run.part for run in runs):
-        print(f"  {part}: {ReportSummary.of([run.figures for run in runs if run.part == part])}")
-    times = [run.cpu_s for run in runs]
-    print(f" all: {ReportSummary.of([run.figures for run in runs])}")
-    print(f" CPU: {sum(times):.1f} s in all, median {statistics.median(times):.2f} s")
-
-
-def main() -> None:
-    parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("half", type=int, choices=(0, 1))
+def _options() -> argparse.Namespace:
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("half", type=int, choices=(0, 1), nargs="?", help="only the mutants of this half")
     parser.add_argument("-n", "--workers", type=int, default=2)
     parser.add_argument("--sample", type=int, help="only so many mutants, spread evenly over the list")
     parser.add_argument("--part", nargs="+", help="only the mutants of these parts")
     parser.add_argument("--only", nargs="+", metavar="NAME", help="only these mutants")
     parser.add_argument("--more-seeds", type=int, default=3, help="seeds to try if the listed one passes today")
-    parser.add_argument("--against", type=Path, metavar="DIR", help="also measure this checkout, which has a .venv")
+    parser.add_argument("--save", type=Path, metavar="FILE", help="write the figures of each mutant into FILE")
+    parser.add_argument("--compare", type=Path, metavar="FILE", help="compare with the figures that --save wrote")
     parser.add_argument("--keep", type=Path, metavar="DIR", help="write each report and its mutant's diff into DIR")
-    options = parser.parse_args()
-    roots = [ROOT, *([options.against.resolve()] if options.against else [])]
-    names, rows = _chosen(options, roots), []
+    return parser.parse_args()
+
+
+def main() -> int:
+    options = _options()
+    before = msgspec.json.decode(options.compare.read_bytes(), type=dict[str, Measured]) if options.compare else None
+    chosen_mutants, run_by_name = _chosen(options), catches(ROOT)
+    measured_by_name: dict[str, Measured] = {}
+    errors = 0
     with ProcessPoolExecutor(options.workers) as pool:
-        pending = {name: [pool.submit(measure, name, root, options.more_seeds) for root in roots] for name in names}
-        for name, futures in pending.items():
-            runs = [future.result() for future in futures]
-            print(f"{name:48}", "  |  ".join(map(_cell, runs)), flush=True)
-            if all(runs):
-                rows.append(list(filter(None, runs)))
-            if options.keep and runs[0]:
-                options.keep.mkdir(parents=True, exist_ok=True)
-                difference = mutants.find(ROOT / mutants.FOLDER, name).difference(ROOT)
-                (options.keep / f"{name}.txt").write_text(f"{runs[0].text}\n\n{difference}\n", encoding="utf-8")
-    where = " in both checkouts" if len(roots) > 1 else ""
-    print(f"\n{len(rows)} of {len(names)} mutants fail{where}")
-    for number, root in enumerate(roots if rows else ()):
-        _print_summary(root, [row[number] for row in rows])
-    if options.against and rows:
-        ratio = sum(ours.cpu_s for ours, _ in rows) / sum(theirs.cpu_s for _, theirs in rows)
-        print(f"\nthe failing runs and their reports take {ratio:.2f} times the CPU time of {roots[1]}")
+        futures = []
+        for mutant in chosen_mutants:
+            test, seed = run_by_name[mutant.name]
+            seeds = range(seed, seed + 1 + options.more_seeds)
+            futures.append(pool.submit(_measure_one, mutant, test, seeds, options.keep))
+        for mutant, future in zip(chosen_mutants, futures, strict=True):
+            if (error := future.exception()) is not None:  # one broken report must not cost the figures of the others
+                errors += 1
+                print(f"{mutant.part} {mutant.name:56} ERROR", flush=True)
+                traceback.print_exception(error)
+                continue
+            measured = future.result()
+            print(f"{mutant.part} {mutant.name:56} {measured or 'does not fail'}", flush=True)
+            if measured is not None:
+                measured_by_name[mutant.name] = measured
+
+    print(f"\n{len(measured_by_name)} of {len(chosen_mutants)} mutants have a report, and {errors} had an error\n")
+    if options.save:
+        options.save.write_bytes(msgspec.json.format(msgspec.json.encode(measured_by_name)))
+    if before is not None:
+        print(comparison(before, measured_by_name))
+    elif measured_by_name:
+        print(table(list(measured_by_name.values())))
+    return 1 if errors else 0
 
 
 if __name__ == "__main__":
-    main()
+    sys.exit(main())
