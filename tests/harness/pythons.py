@@ -24,6 +24,7 @@ VERSION_DEPENDENT = (
     "tests/harness/labrpc/virtual/test_loop_monitor.py",
     "tests/harness/released/test_old_paths.py",
     "tests/harness/tester/plugin/test_pytest_internals.py",
+    "tests/harness/tester/report/test_golden_reports.py::test_the_report_is_as_in_its_golden_file",
 )
 ONE_SEED = (*VERSION_DEPENDENT, "--seed=1", "-n", "auto", "--dist=worksteal")
 

@@ -11,6 +11,7 @@ import os
 import re
 from collections.abc import Iterator
 from dataclasses import dataclass
+from pathlib import Path
 
 import pytest
 
@@ -49,10 +50,21 @@ def golden(text: str) -> None:
         texts[key] = f"{text}\n"
         file.parent.mkdir(exist_ok=True)
         file.write_text("".join(f"## {each}\n{texts[each]}" for each in sorted(texts)), encoding="utf-8")
-    assert f"{text}\n" == texts.get(key), (
-        f"if the new words are right, set RAFTLAB_REWRITE_GOLDEN=1 to rewrite {file}\n"
-        + "\n".join(difflib.ndiff(texts.get(key, "").splitlines(), text.splitlines()))
-    )
+    assert f"{text}\n" == texts.get(key), _mismatch(file, texts.get(key, ""), text)
+
+
+def golden_whole_file(file: Path, text: str) -> None:
+    """Asserts that `text` is all that `file` contains. Use it for a text that is too long to share a file."""
+    if os.environ.get("RAFTLAB_REWRITE_GOLDEN"):
+        file.parent.mkdir(parents=True, exist_ok=True)
+        file.write_text(text, encoding="utf-8")
+    expected = file.read_text(encoding="utf-8") if file.exists() else None
+    assert text == expected, _mismatch(file, expected or "", text)
+
+
+def _mismatch(file: Path, expected: str, text: str) -> str:
+    changes = difflib.unified_diff(expected.splitlines(), text.splitlines(), "golden", "now", lineterm="")
+    return "\n".join([f"if the new words are right, set RAFTLAB_REWRITE_GOLDEN=1 to rewrite {file}", *changes])
 
 
 def assert_breaks(verdict, rule, *hosts, **fields) -> None:
