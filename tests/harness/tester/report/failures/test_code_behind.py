@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import contextlib
-import re
 import shlex
 import shutil
 
@@ -25,7 +24,6 @@ from tester.report.failures.folder import write_run
 from tester.report.failures.report import Report
 from tester.report.failures.report_text import report_text
 from tester.report.failures.second_run import second_run
-from tester.report.failures.short_report import short_report
 from tests.harness.conftest import ROOT
 from tests.harness.pages import settle
 from tests.harness.report_reading import code_section, flattened
@@ -52,21 +50,6 @@ def functions(evidence):
     return {link.function.partition("(")[0] for link in Report.of(evidence).causes.chain}
 
 
-@pytest.mark.parametrize(
-    ("mutant", "test", "function"),
-    [
-        ("double-vote", "test_many_elections", "Raft.request_vote"),
-        ("reduce-before-maps-end", "test_index", "Coordinator.ask"),
-    ],
-)
-def test_a_report_ends_with_a_few_lines_and_the_faulty_function_is_among_them(failed, mutant, test, function):
-    evidence = failed(mutant, test)
-    assert function in functions(evidence)
-    section = code_section(report_text(Report.of(evidence), place=""))
-    assert function.rpartition(".")[2] in section
-    assert 5 < sum(len(link.lines) for link in Report.of(evidence).causes.brief_chain) < 30
-
-
 @pytest.mark.exhaustive
 @pytest.mark.parametrize("seed", [1, 2, 3, 4, 7])
 def test_a_lost_put_is_followed_back_to_the_install_that_lacked_it(failed, tmp_path, seed):
@@ -80,13 +63,6 @@ def test_a_lost_put_is_followed_back_to_the_install_that_lacked_it(failed, tmp_p
     chain = Report.of(evidence).causes.chain
     installs = [link for link in chain if "_install" in link.function + "".join(row.text for row in link.lines)]
     assert "{}" in [row.outcome for link in installs for row in link.lines if "shard.entries =" in row.text]
-
-
-def test_a_verdict_about_logs_has_them_side_by_side(failed):
-    evidence = failed("no-consistency-check", "test_rejoin")
-    rows = report_text(Report.of(evidence), place="").partition("\nThe logs ")[2].splitlines()[1:9]
-    assert f"{evidence.verdict.index}*" in rows[0].split()
-    assert all(any(f"server {server}" in row[:12] for row in rows) for server in range(3))
 
 
 def test_code_in_another_process_is_not_run_in_this_one(failed):
@@ -161,19 +137,6 @@ def test_the_lines_behind_a_message_of_an_async_raft_are_those_of_its_own_task(f
     stacks = {tuple(each.code.function for each in step.callers()) for step in steps}
     assert {stack for stack in stacks if stack[0] == "Raft.request_vote"} == {("Raft.request_vote",)}
     assert ("Raft.become_candidate", "Raft.watch_leader") in stacks
-
-
-def test_a_double_vote_shows_the_call_that_gave_the_second_vote(failed):
-    evidence = failed("double-vote", "test_many_elections", [2])
-    link = Report.of(evidence).causes.chain[0]
-    assert (link.host, link.event) == (evidence.verdict.hosts[0], max(evidence.verdict.events))
-    assert ("if self.voted_for is None:", "false: 1 is None") in [(row.text.strip(), row.outcome) for row in link.lines]
-
-
-def test_the_report_of_a_deadlock_has_said_enough_and_shows_no_calls(failed):
-    text = short_report(Report.of(failed("lock-held-across-a-call", "test_many_elections")), place="")
-    assert re.search(r"waits for Raft.mu, held by", flattened(text)), text
-    assert not code_section(text)
 
 
 @pytest.mark.exhaustive

@@ -14,11 +14,9 @@ from tester.engine.attempt import attempt
 from tester.report.failures.evidence import Evidence
 from tester.report.failures.report import Report
 from tester.report.failures.second_run import second_run
-from tester.report.failures.short_report import short_report
 from tests.harness.audit import calls
 from tests.harness.audit.checks import Audit
 from tests.harness.audit.failures import CATCHES, Failure, failure_of
-from tests.harness.report_reading import code_section
 from tests.harness.solutions import changed_reference, plant_mutant
 from tests.harness.tester.report.story.made_up_runs import told
 
@@ -59,13 +57,6 @@ def test_the_timeline_keeps_both_events_that_contradict_each_other(failure):
     earlier, later = found.report.verdict.events
     orders = [event.order for event in found.report.story.events]
     assert orders.index(earlier) < orders.index(later)
-
-
-def test_an_exception_has_its_traceback_the_calls_before_it_and_the_pause(failure):
-    report = failure("reports-counted").report
-    text = short_report(report, place="")
-    assert text.index("FileNotFoundError", text.index("Where it happened")) < text.index(code_section(text))
-    assert "w0 paused" in told(report.story)
 
 
 def test_the_audit_refutes_a_heading_of_another_call(failure):

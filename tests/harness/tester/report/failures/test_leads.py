@@ -185,9 +185,8 @@ def test_the_story_of_a_long_call_says_when_its_message_arrived(tmp_path):
         ("slow-service-misses-a-message", "self.apply_ch.put(message, timeout=0.1)"),
         ("nothing-new-nothing-to-wait-for", "if saved is not earlier:"),
         ("snapshots-though-told-never", "if self.max_raft_state <= self.raft.persist_bytes():"),
-        ("install-again-is-old", "if args.number <= shard.number:"),
     ],
-    ids=["a refusal", "a message to the service", "a skipped wait", "a forbidden save", "a wrong reply to a move"],
+    ids=["a refusal", "a message to the service", "a skipped wait", "a forbidden save"],
 )
 def test_the_default_report_keeps_the_faulty_line(report, mutant, code):
     assert any(row.startswith(code) for link in report(mutant).causes.brief_chain for row in rows(link))

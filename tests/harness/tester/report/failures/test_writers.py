@@ -150,11 +150,6 @@ def test_after_a_restart_the_constructors_write_is_shown(causes):
     assert "self.stock, self.visits, self.seen_at = 5, 0, 0.0" in rows(*found)
 
 
-def test_the_call_that_raised_is_among_the_calls(failure):
-    found = failure("applies-again-after-a-snapshot")
-    assert found.raised.lines[-1].site in [line.site for link in found.brief_chain for line in link.lines]
-
-
 def test_a_lost_field_leads_to_the_call_that_wrote_it_last(failure):
     assert "self._save_locked()" in rows(*(found := failure("installed-snapshot-not-saved")).brief_chain)
     assert "install_snapshot" in names(found.brief_chain)

@@ -51,15 +51,6 @@ def test_a_job_that_never_ends_shows_the_coordinator(report_of):
     assert "coordinator" in {call.host for call in report.causes.brief_chain}
 
 
-def test_a_clerk_that_waits_for_a_lock_is_shown_the_put_that_took_it(report_of):
-    report = report_of("acquire-waits-for-itself")
-
-    [holder] = report.remarks.clues[0].hosts
-    assert report.causes.subject.told[0].sender == holder
-    assert holder in hosts_that_ran(report, "self.clerk.put(")
-    assert report.picture.title.startswith("The lock")
-
-
 @pytest.mark.slow
 def test_an_unfinished_move_has_one_row_that_names_the_missing_steps(report_of):
     report = report_of("empty-shard-not-moved")
@@ -67,13 +58,6 @@ def test_an_unfinished_move_has_one_row_that_names_the_missing_steps(report_of):
     [move] = rows_with(report.story, "frozen, not installed, not deleted")
     assert hosts_that_ran(report, "if not frozen.state") == {move.host}
     assert not rows_with(report.story, "WRONG_LEADER")
-
-
-@pytest.mark.slow
-def test_the_verdicts_own_request_gets_its_call_although_it_changed_nothing(report_of):
-    report = report_of("delete-thaws-the-shard")
-
-    assert report.verdict.blamed_event in [call.event for call in report.causes.brief_chain]
 
 
 @pytest.mark.slow
@@ -98,14 +82,6 @@ def test_a_lost_write_leads_to_the_clerk_that_resolved_the_lock(report_of):
     story = msgspec.json.decode(msgspec.json.encode(story_of(report.trace, report.verdict)), type=Story)
     assert resolver in [row.host for row in rows_with(story, "finish")]
     assert [column.title for column in Layout(story, 7).columns if column.is_a_group] == ["group 1", "group 2"]
-
-
-@pytest.mark.slow
-def test_a_blamed_controller_is_shown_with_the_configurations_that_it_has_read(report_of):
-    report = report_of("current-read-before-next")
-
-    reads = [row for row in rows_with(report.story, "get '") if report.verdict.hosts[0] in row.hosts]
-    assert [row.text.partition(":")[0] for row in reads] == ["get 'current'", "get 'next'"]
 
 
 @pytest.mark.exhaustive

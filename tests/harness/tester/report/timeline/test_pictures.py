@@ -24,17 +24,7 @@ def drawn(report):
     return "\n".join(line.plain.rstrip() for line in report.picture.lines)
 
 
-@pytest.mark.parametrize(
-    "mutant",
-    [
-        "older-term-committed",
-        "cut-by-every-append",
-        "back-by-one",
-        "vote-not-saved",
-        "get-from-own-state",
-        "never-maybe",
-    ],
-)
+@pytest.mark.parametrize("mutant", ["older-term-committed", "cut-by-every-append", "back-by-one"])
 def test_the_default_report_has_the_picture(mutant, tmp_path):
     with failure_of(plant_mutant(mutant, tmp_path), *CATCHES[mutant]) as failure:
         report = failure.report

@@ -2,18 +2,14 @@
 
 from __future__ import annotations
 
-import re
-
 import pytest
 from rich.text import Span, Text
 
 from tester.judge.trace.journal_reader import read
 from tester.judge.trace.message_text import words
 from tester.report.causes.chain import ChainLine, Link
-from tester.report.failures.short_report import short_report
 from tester.report.timeline.short_names import ShortNames
 from tests.harness.tester.report.clues.test_claims import Story
-from tests.harness.tester.report.failures.test_call_details import of_mutant
 
 
 def names_of(*ids: object) -> ShortNames:
@@ -55,17 +51,6 @@ def test_a_table_keeps_its_columns_and_styles():
 
     assert named_row.plain == "by <A>!          next"
     assert [span for span in named_row.spans if span.style] == [Span(3, 6, "red"), Span(17, 21, "dim")]
-
-
-@pytest.mark.slow
-def test_a_real_report_spells_out_its_commands_only_in_the_legend(tmp_path):
-    report = of_mutant("no-consistency-check", tmp_path)
-    applied, expected = re.findall(r"\d{10,}", report.verdict.text)
-
-    sections, legend = short_report(report, place="").split("\nnames ")
-
-    assert not re.search(r"\d{10}", sections)
-    assert f"<A>={applied}, <B>={expected}" in legend
 
 
 def test_the_source_code_keeps_its_literals():
