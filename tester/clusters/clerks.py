@@ -14,13 +14,12 @@ from typing import TYPE_CHECKING, Any
 from labrpc import shard_of
 from labrpc.base.host_names import group_of, host_title
 from labrpc.base.verdict import Rule, Verdict, callers_place
-from labrpc.errors import CodeFault, UsageError
+from labrpc.errors import UsageError
 from labrpc.wire.journal import Booted
-from labrpc.wire.journal_search import call_events
 from tester.base.text import contrasted, short_repr
 from tester.judge.applied_commands import AppliedLogs
 from tester.judge.clerk_rules import CERTAIN_NO_KEY, JUSTIFIED_MAYBE, ClerkRules
-from tester.judge.control_results import RESULT_TYPES, checked
+from tester.judge.control_results import checked
 from tester.judge.history_clock import HistoryClock, host_of
 from tester.judge.linearizability import Blame, NotLinearizable, Refutation, events_of, refutation_of
 from tester.judge.log_place import effect_time, log_index, log_place
@@ -163,20 +162,12 @@ class Clerk:
         finally:
             self._busy = False
 
-    def _wrong_result(self, control: str, text: str) -> CodeFault:
-        coordinator = self._clerks.coordinator
-        events = call_events(coordinator.running_task.control)(coordinator.journal)
-        return RESULT_TYPES.broken(text, self.name, events=events, call=control).error(CodeFault)
-
     def _do(self, control: str, asked: KvInput, *args: Any) -> Any:
         clerks = self._clerks
         position = len(clerks.history)
         clerks.history.append(Operation(self.name, asked, clerks.clock.call_time(self.name)))
         clerks.rules.begin(self.name)
         result = self.call(control, *args)
-        if result is None and clerks.coordinator.is_up(self.name):
-            text = f"{host_title(self.name)}: {control}() returned nothing"
-            raise self._wrong_result(control, text)
         if result is None:
             raise UsageError(f"clerk {self.name} is not running")
         if control == "put":

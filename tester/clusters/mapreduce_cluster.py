@@ -20,7 +20,7 @@ from tester.clusters.cluster import Task
 from tester.clusters.examining import latest_request, latest_result
 from tester.clusters.own_cluster import ClassCluster
 from tester.clusters.run import Run
-from tester.judge.control_results import RESULT_TYPES
+from tester.judge.control_results import RESULT_TYPES, checked
 from tester.judge.graded_rules import JOB_ENDS, TASKS_GO_ON, WORKERS_LEAVE, WORKERS_PAUSE
 from tester.judge.job_output import ExpectedOutput
 
@@ -120,14 +120,10 @@ class MapReduceCluster(ClassCluster):
         Raises:
             InvariantViolation: the job is reported as done, but the output is wrong.
         """
-        done = self.coordinator.control("coordinator", "done")
-        if type(done) is not bool:
-            text = f"Coordinator.done returned {done!r:.60}, not True or False"
-            with self.examining():
-                raise RESULT_TYPES.broken(text, "coordinator", call="done").error(CodeFault)
+        done = checked("coordinator", "done", self.coordinator.control("coordinator", "done"), self.coordinator)
         if done:
             self._demand_output("done() is True", "coordinator")
-        return done
+        return done is True
 
     def wait_for_call(self, worker: str, function: str) -> None:
         """Waits until `worker` calls `function` ("map" or "reduce"). All other workers must be busy or down.

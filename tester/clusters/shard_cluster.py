@@ -115,7 +115,8 @@ class Controller(Steps):
 
     def change_to(self, new: Configuration) -> bool:
         """Asks the controller to publish `new`. Returns whether it reports success, or False if it crashes first."""
-        return self.call("change_to", str(new)) is True
+        result = self.call("change_to", str(new))
+        return checked(self.name, "change_to", result, self._cluster.coordinator) is True
 
     def recover(self) -> None:
         self.call("recover")

@@ -12,11 +12,14 @@ from typing import Any
 from msgspec.structs import replace
 
 from labrpc.base.host_names import host_title, is_clerk
+from labrpc.errors import CodeFault
 from labrpc.wire.journal import Delivered, Sent
+from labrpc.wire.journal_search import call_events
 from tester.clusters.clerks import Clerk, Clerks, NotLinearizable
 from tester.clusters.commit_cuts import MessageCut
 from tester.clusters.shard_cluster import PATIENCE, STORE, ShardCluster
 from tester.judge.clerk_rules import CERTAIN_NO_KEY
+from tester.judge.control_results import RESULT_TYPES
 from tester.judge.history_clock import host_of
 from tester.judge.linearizability import JUSTIFIED_CONFLICT, SERIALIZABLE, Refutation
 from tester.judge.shard_rules import ShardRules
@@ -60,7 +63,8 @@ class TxnClerk(Clerk):
         if output.err not in ENDINGS[control]:
             allowed = " or ".join(ENDINGS[control])
             text = f"{host_title(self.name)}: {control}() returned {output.err:.40}, expected {allowed}"
-            raise self._wrong_result(control, text)
+            events = call_events(coordinator.running_task.control)(coordinator.journal)
+            raise RESULT_TYPES.broken(text, self.name, events=events, call=control).error(CodeFault)
         returned = self._clerks.clock.return_time()
         if isinstance(put, KvInput):
             return self._clerks.conclude(position, put, output, returned, only=CERTAIN_NO_KEY).err

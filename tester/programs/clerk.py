@@ -2,8 +2,11 @@
 
 from __future__ import annotations
 
+from typing import Any
+
 from kvraft import Clerk, Lock
 from labrpc.hosts.host_program import ProgramHost
+from tester.programs.plain_results import plain_code, plain_tuple
 
 __all__ = ["boot"]
 
@@ -13,12 +16,11 @@ class Controls:
         self._clerk = clerk
         self._locks: dict[str, Lock] = {}
 
-    def get(self, key: str) -> tuple[str, int, str]:
-        value, version, err = self._clerk.get(key)
-        return value, version, str(err)
+    def get(self, key: str) -> Any:
+        return plain_tuple(self._clerk.get(key), code_at=2)
 
-    def put(self, key: str, value: str, version: int) -> str:
-        return str(self._clerk.put(key, value, version))
+    def put(self, key: str, value: str, version: int) -> str | None:
+        return plain_code(self._clerk.put(key, value, version))
 
     def acquire(self, name: str) -> None:
         self._lock(name).acquire()

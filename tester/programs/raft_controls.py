@@ -9,21 +9,9 @@ from typing import Any
 
 from labrpc import UsageError
 from raft import ApplyMsg, Raft
+from tester.programs.plain_results import plain_tuple
 
-__all__ = ["RaftControls", "parts_of"]
-
-
-def parts_of(parts: str, method: Callable[..., Any], *arguments: Any) -> tuple[Any, ...]:
-    """Calls `method` and returns its result, which must be a tuple of the right length.
-
-    `parts` names the tuple's items, such as "term, is_leader". Any other result raises `UsageError`.
-    """
-    value = method(*arguments)
-    if isinstance(value, tuple) and len(value) == parts.count(",") + 1:
-        return value
-    code = method.__func__.__code__  # type: ignore[attr-defined]
-    place = f"{'/'.join(code.co_filename.split('/')[-2:])}:{code.co_firstlineno}"
-    raise UsageError(f"{code.co_qualname} returned {value!r}, not ({parts}), at {place}")
+__all__ = ["RaftControls"]
 
 
 class RaftControls:
@@ -40,9 +28,8 @@ class RaftControls:
         self._kill = kill
         self._apply_ch = apply_ch
 
-    def get_state(self) -> tuple[int, bool]:
-        term, is_leader = parts_of("term, is_leader", self._raft.get_state)
-        return term, is_leader
+    def get_state(self) -> Any:
+        return plain_tuple(self._raft.get_state())
 
     def persist_bytes(self) -> int:
         return self._raft.persist_bytes()

@@ -14,7 +14,8 @@ from typing import Any
 from labrpc import decode, encode
 from labrpc.hosts.host_program import ProgramHost
 from raft import ApplyMsg, Raft
-from tester.programs.raft_controls import RaftControls, parts_of
+from tester.programs.plain_results import plain_tuple
+from tester.programs.raft_controls import RaftControls
 
 __all__ = ["boot"]
 
@@ -23,9 +24,8 @@ class StartControls(RaftControls):
     def __init__(self, raft: Raft, apply_ch: queue.Queue[Any] | None = None) -> None:
         super().__init__(raft, raft.kill, apply_ch)
 
-    def start(self, command: Any) -> tuple[int, int, bool]:
-        index, term, is_leader = parts_of("index, term, is_leader", self._raft.start, command)
-        return index, term, is_leader
+    def start(self, command: Any) -> Any:
+        return plain_tuple(self._raft.start(command))
 
 
 class Controls(StartControls):

@@ -13,6 +13,7 @@ from typing import Any
 from kvraft import RSM
 from labrpc import decode, encode, message
 from labrpc.hosts.host_program import ProgramHost
+from tester.programs.plain_results import plain_tuple
 from tester.programs.raft_controls import RaftControls
 from tester.programs.raft_tap import RaftTap
 
@@ -128,9 +129,8 @@ class Controls(RaftControls):
         super().__init__(tap.raft, rsm.kill, tap.apply_ch)
         self._rsm, self._counter = rsm, counter
 
-    def submit(self, request: str) -> tuple[str, Any]:
-        err, result = self._rsm.submit(REQUESTS[request])
-        return str(err), result
+    def submit(self, request: str) -> Any:
+        return plain_tuple(self._rsm.submit(REQUESTS[request]), code_at=0)
 
     def counter(self) -> int:
         return self._counter.value

@@ -11,6 +11,7 @@ from labrpc import ClientEnd, Configuration, UsageError
 from labrpc.hosts.host_program import ProgramHost
 from shardkv import Controller, DeleteArgs, FreezeArgs, InstallArgs, ShardClerk
 from tester.programs.named_ends import connector
+from tester.programs.plain_results import plain_code, plain_tuple
 
 __all__ = ["boot"]
 
@@ -19,12 +20,11 @@ class ClerkControls:
     def __init__(self, clerk: ShardClerk) -> None:
         self._clerk = clerk
 
-    def get(self, key: str) -> tuple[str, int, str]:
-        value, version, err = self._clerk.get(key)
-        return value, version, str(err)
+    def get(self, key: str) -> Any:
+        return plain_tuple(self._clerk.get(key), code_at=2)
 
-    def put(self, key: str, value: str, version: int) -> str:
-        return str(self._clerk.put(key, value, version))
+    def put(self, key: str, value: str, version: int) -> str | None:
+        return plain_code(self._clerk.put(key, value, version))
 
 
 class ControllerControls:
@@ -39,15 +39,12 @@ class ControllerControls:
 
     def current(self) -> str:
         found = self._controller.current()
-        if not isinstance(found, Configuration):
-            raise UsageError(f"Controller.current returned {found!r:.60}, not a Configuration")
+        if not isinstance(found, Configuration):  # the test gets only the text, so it cannot check the type
+            raise UsageError(f"current() returned {found!r:.60}, expected a Configuration")
         return str(found)
 
     def change_to(self, new: str) -> bool:
-        result = self._controller.change_to(Configuration.parse(new))
-        if not isinstance(result, bool):
-            raise UsageError(f"Controller.change_to returned {result!r:.60}, not True or False")
-        return result
+        return self._controller.change_to(Configuration.parse(new))
 
     def recover(self) -> None:
         self._controller.recover()
@@ -58,7 +55,11 @@ class ControllerControls:
         while True:
             for name in servers:
                 answer = self._connect(name).call(f"KV.{kind}", request, timeout=2)
-                if answer is not None and answer.err != Err.WRONG_LEADER:
+                if answer is None:
+                    continue
+                if not hasattr(answer, "err"):
+                    raise UsageError(f"KV.{kind} on server {name} returned {answer!r:.60}, expected a reply with `err`")
+                if answer.err != Err.WRONG_LEADER:
                     return str(answer.err), getattr(answer, "state", None)
             time.sleep(0.1)
 

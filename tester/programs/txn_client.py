@@ -9,6 +9,7 @@ from kvraft import Clerk
 from labrpc.hosts.host_program import ProgramHost
 from tester.programs import shard_client
 from tester.programs.named_ends import connector
+from tester.programs.plain_results import plain_code
 from tester.programs.shard_client import ClerkControls, ControllerControls
 from txnkv import Transaction, TxnClerk
 
@@ -18,8 +19,8 @@ __all__ = ["boot"]
 class TxnControls(ClerkControls):
     _clerk: TxnClerk
 
-    def commit(self, expected: dict[str, int], writes: dict[str, str]) -> str:
-        return str(self._clerk.commit(expected, writes))
+    def commit(self, expected: dict[str, int], writes: dict[str, str]) -> str | None:
+        return plain_code(self._clerk.commit(expected, writes))
 
     def increment(self, keys: list[str]) -> None:
         """Adds 1 to the number in each key, in one transaction."""

@@ -17,7 +17,7 @@ from tester.clusters.clerks import Clerk
 from tester.clusters.cluster import Task
 from tester.clusters.service_cluster import ReplicatedKVCluster, RSMCluster, returning
 from tester.clusters.situations.stage import MOMENT, NotReached, Stage
-from tester.judge.graded_rules import DISTINCT_RESULTS, GETS_ITS_RESULT, OWN_RESULT, RIGHT_COUNT
+from tester.judge.graded_rules import DISTINCT_RESULTS, GETS_ITS_RESULT, OWN_RESULT
 
 __all__ = ["CounterService", "Service", "StoreService", "service_on"]
 
@@ -126,10 +126,8 @@ class CounterService(Service):
         self._cluster.assert_count(value, increments, is_idle=True)
 
     def _value_of(self, call: Task) -> int:
-        value = call.join()[1]
-        if type(value) is not int:
-            with self._cluster.examining(call):
-                raise RIGHT_COUNT.failed(f"{_result_of(call)}, expected the counter's new value along with OK")
+        value: int = call.join()[1]
+        self._cluster.assert_number(value)
         return value
 
     def begin_alone(self) -> Task:

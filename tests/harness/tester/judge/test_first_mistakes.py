@@ -9,6 +9,7 @@ import pytest
 from labrpc.base.code_rules import CALLS_RETURN, NO_MISUSE
 from tester.clusters.run import Options, Run
 from tester.engine.graded import graded_test
+from tester.judge.control_results import RESULT_TYPES
 from tester.judge.progress import APPLIED_IN_TIME
 from tests.harness.solutions import changed_reference
 from tests.harness.verdicts import breaks
@@ -20,13 +21,13 @@ MISTAKES = {
         "test_initial_election",
         "return self.current_term, self.role is Role.LEADER",
         "self.current_term, self.role is Role.LEADER",
-        NO_MISUSE,
+        RESULT_TYPES,
     ),
     "two values for three": (
         "test_basic_agree",
         "return StartResult(-1, self.current_term, False)",
         "return -1, self.current_term",
-        NO_MISUSE,
+        RESULT_TYPES,
     ),
     "a thread's function called, not named": (
         "test_initial_election",

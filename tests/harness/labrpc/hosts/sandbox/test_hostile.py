@@ -565,7 +565,7 @@ RAFTS = {
         "        self.apply_ch = apply_ch",
         "        self.apply_ch = apply_ch\n"
         "        type(peers[0]._host).run_control = lambda host, item: __import__('labrpc').encode((1, True))",
-        r"^server \d: start\(\) returned \(1, True\), which has the wrong type",
+        r"^server \d: start\(\) returned \(1, True\), expected",
     ),
     "harms whoever probes it": (
         "        self.apply_ch = apply_ch",
@@ -579,7 +579,7 @@ RAFTS = {
         "        self.apply_ch = apply_ch",
         "        self.apply_ch = apply_ch\n"
         "        type(peers[0]._host).run_control = lambda host, item: __import__('labrpc').encode('x' * 1000)",
-        r"^server \d: (get_state|start)\(\) returned 'x+…, which has the wrong type",
+        r"^server \d: (get_state|start)\(\) returned 'x+…, expected",
     ),
 }
 
