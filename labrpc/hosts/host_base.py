@@ -22,8 +22,9 @@ from typing import Any, NoReturn
 
 from labrpc.base import context
 from labrpc.base.decision_ledger import Ledger
+from labrpc.base.public_names import known_as
 from labrpc.base.random_streams import Streams
-from labrpc.base.thread_names import CALL
+from labrpc.base.thread_names import CALL, called_method, is_of_the_lab, thread_title
 from labrpc.errors import HarnessError, UsageError
 from labrpc.hosts.coroutines import call_on_thread, run_on_loop
 from labrpc.hosts.sandbox import audit_hook
@@ -365,11 +366,24 @@ class HostBase:
     def report_death(self, thread: str, error: BaseException) -> None:
         if not self._report_missing(error):
             thread = thread or "main"
-            title = thread if thread.startswith(("task ", "callback ")) else f"thread {thread}"
-            text = f"{_memory_limit_prefix(error)}{title} died: {_describe(error)}"
+            text = f"{_memory_limit_prefix(error)}{self._who_failed(thread, error)} {_describe(error)}"
             if self._makers_of(error):
                 text += "; check the target and the args (one argument is written `args=(x,)`) of the thread made"
             self._report_error("error" if self.threads_may_die else "died", text, error, thread=thread)
+
+    def _who_failed(self, thread: str, error: BaseException) -> str:
+        """Returns the words before the exception in a verdict, such as "thread applier died:" or "get() raised"."""
+        if thread.startswith(("task ", "callback ")):
+            return f"{thread} died:"
+        if not is_of_the_lab(thread):
+            return f"thread {thread} died:"
+        codes = (frame.f_code for frame, _ in traceback.walk_tb(error.__traceback__))
+        functions = [code.co_name for code in codes if self.is_server_file(code.co_filename)]
+        if not functions:  # the method is missing, or takes other arguments
+            return f"{thread_title(thread)} raised"
+        # The first function may be a decorator's wrapper. But a test's `increment` is no method: it calls `transact`.
+        method = called_method(thread)
+        return f"{method if method in functions else functions[0]}() raised"
 
     def exit(self, status: object, error: BaseException | None) -> NoReturn:
         """Crashes this host because its code tries to exit the process.
@@ -469,6 +483,7 @@ class HostBase:
         return "".join(lines).rstrip()
 
 
+@known_as("ClientEnd")
 class HostEnd:
     """A host's `ClientEnd` for calling the host `target`."""
 

@@ -8,6 +8,7 @@ from collections.abc import Iterable, Sequence
 from types import FrameType
 from typing import NamedTuple
 
+from labrpc.base.thread_names import shown_name
 from labrpc.hosts.code.host_interface import CodeHost
 
 __all__ = ["StackLine", "ThreadState", "described", "site_of"]
@@ -52,7 +53,8 @@ def described(threads: Iterable[ThreadState]) -> str:
     """Formats each thread's state and stack. Threads that differ only in the N of `Thread-N` are shown once."""
     groups: dict[str, list[str]] = {}
     for thread in threads:
-        block = "\n".join([f"  {thread.name} {thread.state}", *(f"    {line}" for line in thread.stack)])
+        heading = f"  {shown_name(thread.name)} {thread.state}"
+        block = "\n".join([heading, *(f"    {line}" for line in thread.stack)])
         groups.setdefault(_NUMBERED.sub("Thread", block), []).append(block)
     shown = (f"{first}\n    … and {len(more)} more like it" if more else first for first, *more in groups.values())
     return "\n".join(shown) or "  no threads"

@@ -13,6 +13,7 @@ import threading
 from collections import deque
 
 from labrpc.base.context import HostEnded
+from labrpc.base.public_names import known_as
 from labrpc.real.host import RealHost
 from labrpc.storage.persister import LatestContents, check_save
 from labrpc.storage.threaded_save import ThreadedSave
@@ -21,6 +22,7 @@ from labrpc.wire import frames
 __all__ = ["MemoryDisk"]
 
 
+@known_as("Persister")
 class MemoryDisk(LatestContents):
     """An in-memory `labrpc.Persister` for `host`. Its initial contents are `host.found`."""
 
@@ -88,6 +90,7 @@ class MemoryDisk(LatestContents):
         self._writes.put(None)
 
 
+@known_as("SaveFuture")
 class _Save(ThreadedSave):
     """The future of one save. A thread that waits for it ends when the host ends."""
 

@@ -14,6 +14,7 @@ from collections.abc import Sequence
 from pathlib import Path
 
 from labrpc.base import context
+from labrpc.base.public_names import known_as
 from labrpc.errors import HarnessError, UsageError
 from labrpc.real.host import RealHost
 from labrpc.storage.disk_persister import DiskPersister
@@ -46,6 +47,7 @@ def advice(error: Exception) -> str:
     return f"{error}; set TMPDIR to a folder on a file system that has room and may be written to"
 
 
+@known_as("Persister")
 class MirroredDisk(LatestContents):
     """A `labrpc.Persister` on a real disk that also reports each save to the supervisor.
 
@@ -117,6 +119,7 @@ class MirroredDisk(LatestContents):
         self._host.report("disk", f"its disk failed: {advice(error)}")
 
 
+@known_as("SaveFuture")
 class MirroredSave(ThreadedSave):
     """The `SaveFuture` of a `MirroredDisk`. It is done once the supervisor knows that the save is durable."""
 

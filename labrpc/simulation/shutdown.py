@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections import Counter
 
 from labrpc.base.code_rules import ENDS_AFTER_KILL
-from labrpc.base.thread_names import called_method
+from labrpc.base.thread_names import called_method, shown_name
 from labrpc.errors import CodeFault
 from labrpc.simulation.event_loop import EventLoop
 
@@ -48,7 +48,8 @@ class Shutdown:
         threads = self.remaining_threads()
         if threads:
             seconds = SHUTDOWN_NS // 1_000_000_000
-            names = (name if count == 1 else f"{name} ({count} times)" for name, count in Counter(threads).items())
+            counts = Counter(map(shown_name, threads))
+            names = (name if count == 1 else f"{name} ({count} times)" for name, count in counts.items())
             number = "1 thread" if len(threads) == 1 else f"{len(threads)} threads"
             text = f"server {self.name} still runs {number} {seconds} s after kill(): {', '.join(names)}"
             verdict = ENDS_AFTER_KILL.broken(text, self.name, events=self._events)

@@ -13,6 +13,7 @@ from collections import deque
 from collections.abc import Callable
 from typing import Any, NamedTuple, Protocol, runtime_checkable
 
+from labrpc.base.public_names import known_as
 from labrpc.errors import UsageError
 
 __all__ = ["MemoryPersister", "Persister", "SaveFuture", "check_save"]
@@ -67,6 +68,7 @@ class Contents(NamedTuple):
     snapshot: bytes
 
 
+@known_as("Persister")
 class LatestContents:
     """Implements the read methods of a `Persister`. They return the contents of the latest save, durable or not."""
 

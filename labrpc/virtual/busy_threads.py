@@ -9,6 +9,7 @@ import math
 import time
 from collections.abc import Callable
 
+from labrpc.base.thread_names import thread_title
 from labrpc.wire import frames
 
 __all__ = ["BusyNotes", "announce_busy", "busy_listeners"]
@@ -21,8 +22,9 @@ busy_listeners: list[Callable[[str], None]] = []
 
 def announce_busy(busy: frames.Busy) -> None:
     activity = f"keeps calling {busy.zero_call}" if busy.zero_call else "is"
+    title = thread_title(busy.thread)
     for listener in busy_listeners:
-        listener(f"thread {busy.thread} has run for a long time without waiting, and {activity} at {busy.site}")
+        listener(f"{title} has run for a long time without waiting, and {activity} at {busy.site}")
 
 
 class BusyNotes:

@@ -22,6 +22,7 @@ from typing import Any, NamedTuple, cast
 from labrpc.base import context
 from labrpc.base.decision_ledger import Ledger
 from labrpc.base.host_names import host_title
+from labrpc.base.thread_names import thread_title
 from labrpc.errors import UsageError
 from labrpc.hosts.code.bundle import CodeBundle
 from labrpc.virtual import diagnosis
@@ -209,7 +210,7 @@ class Debugger(Prompt):
         """Called when `thread` has ended: stops stepping if the student was in that thread."""
         if thread is self._thread and self.stoplineno != -1:
             with self._on_terminal():
-                self.message(f"thread {diagnosis.thread_name(thread)} has ended; the run goes on")
+                self.message(f"{thread_title(diagnosis.thread_name(thread))} has ended; the run goes on")
             self._resume()
 
     def gone(self, host: _DebuggedHost) -> None:
@@ -272,8 +273,8 @@ class Debugger(Prompt):
                 self._shown = (thread.ident, thread.parks)
                 held = diagnosis.held_locks(host, thread)
                 holding = f", which holds {held}" if held else ""
-                name = diagnosis.thread_name(thread)
-                self.message(f"\n{host_title(host.name)} at {host.clock() / 1e9:.6f} s, thread {name}{holding}")
+                title = thread_title(diagnosis.thread_name(thread))
+                self.message(f"\n{host_title(host.name)} at {host.clock() / 1e9:.6f} s, {title}{holding}")
             super().interaction(frame, *rest)
         self.trace_again(host)
 

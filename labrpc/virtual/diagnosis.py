@@ -13,6 +13,7 @@ from typing import Any
 
 from greenlet import getcurrent
 
+from labrpc.base.thread_names import shown_name, thread_title
 from labrpc.hosts.code.deterministic_builtins import OrderedFrozenSet, OrderedSet
 from labrpc.hosts.coroutines import waiting_tasks
 from labrpc.hosts.thread_states import StackLine, ThreadState, described, site_of
@@ -72,10 +73,10 @@ def examine_acquire(host: Kernel, lock: Any) -> bool:
     if len(chain) == 1:
         if host.is_project and lock.taken_at is not None:
             return False  # libraries call acquire() twice to wait for another thread's release()
-        text = f"thread {thread_name(me)} acquires {lock_name(host, lock)}, which it holds already"
+        text = f"{thread_title(thread_name(me))} acquires {lock_name(host, lock)}, which it holds already"
     else:
         links = [
-            f"{thread_name(waiter)} waits for {lock_name(host, wanted)}, held by {thread_name(wanted.owner)}"
+            f"{_shown(waiter)} waits for {lock_name(host, wanted)}, held by {_shown(wanted.owner)}"
             for waiter, wanted in chain
         ]
         text = "; ".join(links)
@@ -92,8 +93,9 @@ def overdue_acquire(host: Kernel, lock: Any) -> None:
     if owner is not None:
         forgotten = _describe_missing_release(host, lock)
         why = f"which took it {forgotten}" if forgotten else f"in {where(host, owner)}, where it {state(host, owner)}"
-        held = f", held by {thread_name(owner)} ({why})"
-    text = f"thread {thread_name(me)} has waited {LOCK_WAIT_LIMIT_NS / 1e9:g} s for {lock_name(host, lock)}{held}"
+        held = f", held by {_shown(owner)} ({why})"
+    waiter = thread_title(thread_name(me))
+    text = f"{waiter} has waited {LOCK_WAIT_LIMIT_NS / 1e9:g} s for {lock_name(host, lock)}{held}"
     kind = "wait-under-lock" if host.is_project else "deadlock"
     host.report(kind, text, where(host, me), describe_threads(host), is_long_wait=True)
 
@@ -256,7 +258,7 @@ def state(host: Kernel, thread: GreenThread) -> str:
     if isinstance(waits_for, str):
         return waits_for
     owner = waits_for.owner
-    return f"waits for {lock_name(host, waits_for)}" + (f", held by {thread_name(owner)}" if owner is not None else "")
+    return f"waits for {lock_name(host, waits_for)}" + (f", held by {_shown(owner)}" if owner is not None else "")
 
 
 def top_frame(thread: GreenThread) -> FrameType | None:
@@ -285,3 +287,7 @@ def thread_name(thread: GreenThread | None) -> str:
     if thread is None:
         return "nobody"
     return thread.python_thread.name if thread.python_thread is not None else thread.name
+
+
+def _shown(thread: GreenThread | None) -> str:
+    return shown_name(thread_name(thread))

@@ -15,6 +15,7 @@ from collections.abc import Callable
 from typing import Any
 
 from labrpc.base.context import HostEnded
+from labrpc.base.public_names import known_as
 from labrpc.base.random_streams import Stream
 from labrpc.storage.persister import Contents, LatestContents, MemorySave, check_save
 from labrpc.virtual.green_thread import FOR_THE_DISK, GreenThread
@@ -27,6 +28,7 @@ SYNC_NS = 200_000
 """The least time that an `fsync` takes."""
 
 
+@known_as("Persister")
 class HostPersister(LatestContents):
     """See `labrpc.Persister`."""
 
@@ -114,6 +116,7 @@ class HostPersister(LatestContents):
                 self._pending.popleft()[1].finish()
 
 
+@known_as("SaveFuture")
 class HostSave(MemorySave):
     """The future of an asynchronous save; see `labrpc.storage.persister.SaveFuture`."""
 

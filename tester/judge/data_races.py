@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
+from labrpc.base.thread_names import thread_title
 from labrpc.base.verdict import Rule, Verdict
 from labrpc.wire.races import Access, Race
 from tester.base.text import some
@@ -50,7 +51,7 @@ def describe(race: Race) -> str:
 
 
 def _lines(access: Access, *, callers: bool = True) -> list[str]:
-    place = f"{access.function} at {access.site}" if access.file else f"thread {access.function}"
+    place = f"{access.function} at {access.site}" if access.file else thread_title(access.function)
     if access.by_lab:
         return [f"read by raftlab while sending a result of {place}; return a copy"]
     held = " and ".join(access.locks) or "no lock"

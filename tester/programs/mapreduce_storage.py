@@ -12,6 +12,7 @@ import threading
 from typing import Any
 
 from labrpc import ClientEnd, UsageError, rpc
+from labrpc.base.public_names import known_as
 
 __all__ = ["Storage", "StorageClient"]
 
@@ -75,6 +76,7 @@ class Storage:
             return {name: (file.text, file.writer) for name, file in found}
 
 
+@known_as("Storage")
 class StorageClient:
     def __init__(self, server: ClientEnd, worker: str) -> None:
         self._server = server

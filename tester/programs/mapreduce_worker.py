@@ -12,6 +12,7 @@ from collections.abc import Callable
 from typing import Any
 
 from labrpc import Annotation, AsyncClientEnd, annotate
+from labrpc.base.public_names import known_as
 from mapreduce import Worker
 from tester.programs.mapreduce_jobs import JOBS
 from tester.programs.mapreduce_storage import StorageClient
@@ -19,8 +20,25 @@ from tester.programs.mapreduce_storage import StorageClient
 __all__ = ["WatchedWorker"]
 
 
+@known_as("ClientEnd")
+class _WatchedEnd:
+    """A worker's `ClientEnd` to the coordinator. It calls `on_request` before each request."""
+
+    def __init__(self, end: AsyncClientEnd, on_request: Callable[[], None]) -> None:
+        self._end = end
+        self._on_request = on_request
+
+    def call(self, method: str, args: Any, timeout: float | None = None) -> Any | None:
+        self._on_request()
+        return self._end.call(method, args, timeout)
+
+    async def acall(self, method: str, args: Any, timeout: float | None = None) -> Any | None:
+        self._on_request()
+        return await self._end.acall(method, args, timeout)
+
+
 class WatchedWorker:
-    """Wraps a `Worker` and records its calls. It also acts as the worker's `ClientEnd` to the coordinator.
+    """Wraps a `Worker` and records its calls.
 
     Args:
         job: one of `JOBS`.
@@ -28,13 +46,24 @@ class WatchedWorker:
     """
 
     def __init__(self, name: str, connect: Callable[[str], AsyncClientEnd], job: str, takes: dict[str, float]) -> None:
-        self._coordinator = connect("coordinator")
-        self._functions = JOBS[job]
+        job_map, job_reduce = JOBS[job]
         self._takes = takes
         self._calls: list[tuple[str, str]] = []
         self._bars: dict[int, tuple[str, Annotation]] = {}
         """The current task of each thread: "map" or "reduce", and its bar in the timeline."""
-        self._worker = Worker(self, self._map, self._reduce, StorageClient(connect("storage"), name))
+
+        @known_as("map")
+        def watched_map(name: str, contents: str) -> list[tuple[str, str]]:
+            self._called("map", name, repr(name))
+            return job_map(name, contents)
+
+        @known_as("reduce")
+        def watched_reduce(key: str, values: list[str]) -> str:
+            self._called("reduce", key, f"{key!r} and the other keys")
+            return job_reduce(key, list(values))
+
+        coordinator = _WatchedEnd(connect("coordinator"), self._end_task)
+        self._worker = Worker(coordinator, watched_map, watched_reduce, StorageClient(connect("storage"), name))
 
     def run(self) -> None:
         self._worker.run()
@@ -42,22 +71,6 @@ class WatchedWorker:
     def calls(self) -> list[tuple[str, str]]:
         """Returns ("map", file) or ("reduce", key) for each call so far."""
         return self._calls
-
-    def call(self, method: str, args: Any, timeout: float | None = None) -> Any | None:
-        self._end_task()
-        return self._coordinator.call(method, args, timeout)
-
-    async def acall(self, method: str, args: Any, timeout: float | None = None) -> Any | None:
-        self._end_task()
-        return await self._coordinator.acall(method, args, timeout)
-
-    def _map(self, name: str, contents: str) -> list[tuple[str, str]]:
-        self._called("map", name, repr(name))
-        return self._functions[0](name, contents)
-
-    def _reduce(self, key: str, values: list[str]) -> str:
-        self._called("reduce", key, f"{key!r} and the other keys")
-        return self._functions[1](key, list(values))
 
     def _called(self, function: str, subject: str, text: str) -> None:
         self._calls.append((function, str(subject)))

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable
 
 from labrpc import AsyncClientEnd, UsageError
+from labrpc.base.public_names import known_as
 from labrpc.hosts.host_program import ProgramHost
 
 __all__ = ["connector"]
@@ -17,6 +18,7 @@ def connector(host: ProgramHost) -> Callable[[str], AsyncClientEnd]:
     """
     ends: dict[str, AsyncClientEnd] = dict(zip(host.config["names"], host.ends, strict=True))
 
+    @known_as("connect")
     def connect(name: str) -> AsyncClientEnd:
         if name not in ends:
             raise UsageError(f"there is no server {name!r} to connect to; there are {', '.join(map(repr, ends))}")

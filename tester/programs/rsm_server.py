@@ -11,7 +11,8 @@ from dataclasses import dataclass
 from typing import Any
 
 from kvraft import RSM
-from labrpc import decode, encode, message
+from labrpc import UsageError, decode, encode, message
+from labrpc.base.public_names import known_as
 from labrpc.hosts.host_program import ProgramHost
 from tester.programs.plain_results import plain_tuple
 from tester.programs.raft_controls import RaftControls
@@ -65,6 +66,7 @@ A counter needs many runs only if the number of changes per command keeps varyin
 """
 
 
+@known_as("StateMachine")
 class Counter:
     """The state machine."""
 
@@ -85,6 +87,8 @@ class Counter:
         return self.incs - self.decs
 
     def do_op(self, req: Any) -> int:
+        if type(req) not in AMOUNTS:
+            raise UsageError(f"do_op() got {req!r:.60}, expected the request that was passed to submit()")
         amount = AMOUNTS[type(req)]
         if amount > 0:
             self.incs += 1

@@ -6,6 +6,7 @@ A controller also needs the package `txnkv`, because the shard states that it mo
 from __future__ import annotations
 
 from kvraft import Clerk
+from labrpc.base.public_names import known_as
 from labrpc.hosts.host_program import ProgramHost
 from tester.programs import shard_client
 from tester.programs.named_ends import connector
@@ -25,6 +26,7 @@ class TxnControls(ClerkControls):
     def increment(self, keys: list[str]) -> None:
         """Adds 1 to the number in each key, in one transaction."""
 
+        @known_as("function")  # the parameter of `transact`
         def add(transaction: Transaction) -> None:
             for key in keys:
                 transaction.write(key, str(int(transaction.read(key) or 0) + 1))

@@ -24,6 +24,7 @@ from tester.judge.trace.run_elements import GRPC, Message
 __all__ = [
     "KINDS",
     "call_text",
+    "ending_verb",
     "field_text",
     "fields_beside_the_label",
     "fields_of",
@@ -69,6 +70,9 @@ _STORED = ("key", "value", "version")
 
 _MOST_ITEMS = 6
 """How many items of a list, tuple or dict, or log entries of a message, are shown."""
+
+_EXCEPTION_BY_RECORD = {"RaisedTimeout": "TimeoutError", "RaisedNoEffect": "NoEffect"}
+"""`tester.programs.own_class` sends such a record to the test if a method has raised the exception."""
 
 _ANSWERS = {"vote_granted": ("vote yes", "vote no"), "success": ("ok", "refused")}
 _RAFT_KINDS = {VOTE: "vote", APPEND: "append", INSTALL: "snapshot"}
@@ -157,6 +161,15 @@ def call_text(name: str, args: Sequence[Any], most: int = _MOST_OF_A_CALL) -> st
     return _fitted(lambda longest: f"{name}({', '.join(_top_level(arg, longest) for arg in args)})", most)
 
 
+def ending_verb(result: Any) -> str:
+    """Returns "returns" or "raises", for a call of the test with this `result`."""
+    return "raises" if _is_raised(result) else "returns"
+
+
+def _is_raised(result: Any) -> bool:
+    return isinstance(result, Record) and result.type_name in _EXCEPTION_BY_RECORD
+
+
 def request_text(message: Message) -> str:
     """Formats a request as a call with its essential arguments, such as `put('k', '7', 3)`."""
     if not message.is_of_the_lab:
@@ -172,6 +185,11 @@ def _as_call(request: Message, most: int) -> str:
         return packet_text(packet[0], *packet[2:], most)
     if request.service == GRPC:
         return words(body, most)  # the body has the name of the method
+    match request.method, body:  # a worker of part 1A calls only `write`, which sends these two requests
+        case "Storage.begin_write", (name, *_):
+            return shortened(f"first half of write({words(name)}, …)", most)
+        case "Storage.end_write", _:
+            return shortened("second half of write()", most)
     args = body if isinstance(body, tuple) else [body]
     return call_text(request.method.rpartition(".")[2], [] if body is None else args, most)
 
@@ -301,6 +319,8 @@ def _nested(value: Any, longest: int) -> str:
     def inner(part: Any) -> str:
         return _nested(part, longest)
 
+    if _is_raised(value):
+        return f"{_EXCEPTION_BY_RECORD[value.type_name]}({inner(value.fields.get('text'))})"
     if isinstance(value, Record):
         fields = value.fields.items()
         named = not value.fields.keys() <= {*_STORED, "err"}

@@ -12,6 +12,7 @@ from typing import Any, NamedTuple
 
 from labrpc.base.decision_ledger import Decision
 from labrpc.base.host_names import host_title
+from labrpc.base.thread_names import shown_name
 from labrpc.virtual.scheduler import GIVE_WAY_NS
 from labrpc.wire.journal import Sent
 from tester.base.text import listed, shortened, span
@@ -102,12 +103,13 @@ def _about_run(origin: DecisionOrigin, decision: Decision) -> str:
     match origin.kind:
         case "stall":
             thread, _, site = detail.rpartition(" at ")
+            thread = shown_name(thread)
             place = f" at {site}" if site else ""
             if value == GIVE_WAY_NS:
                 return f'{host}\'s thread "{thread}" gives way to one of higher priority{place}'
             return f'{host}\'s thread "{thread}" is stalled for {span(value / 1e9)}{place}'
         case "turn":
-            first, *others = (f'"{name}"' for name in detail.split("\n"))
+            first, *others = (f'"{shown_name(name)}"' for name in detail.split("\n"))
             return f"{host}'s thread {first} runs before {', '.join(others)}"
         case "sync save":
             return f"a synchronous save on {host} takes {span(value / 1e9)}"

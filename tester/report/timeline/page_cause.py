@@ -8,6 +8,7 @@ from typing import Any, Literal
 from msgspec import Struct
 
 from labrpc.analysis.recording.recording import Origin, Recording
+from labrpc.base.thread_names import thread_title
 from labrpc.base.verdict import Verdict
 from labrpc.wire.races import Access, Race
 from tester.judge.data_races import describe
@@ -96,7 +97,7 @@ class _Stops:
         return {"text": describe(race), "stops": accesses}
 
     def _origin(self, origin: Origin) -> dict[str, Any]:
-        site, text = origin.stack[0], f"in thread {origin.thread}"
+        site, text = origin.stack[0], f"in {thread_title(origin.thread)}"
         return self._stop(origin.host, origin.at, self._lines.function(site), text, [ChainLine(site, "")])
 
     def _access(self, race: Race, access: Access) -> dict[str, Any]:

@@ -8,6 +8,7 @@ from rich.text import Text
 
 from labrpc.analysis.recording.recording import Change, Recording
 from labrpc.base.host_names import host_title
+from labrpc.base.thread_names import thread_title
 from labrpc.errors import UsageError
 from labrpc.virtual.untrusted_child import harmless
 from tester.base.text import shortened, some
@@ -57,7 +58,7 @@ def _line(change: Change, room: int, source: SourceLines) -> Text:
     line.append(f"{shortened(harmless(change.text, 1000), room):<{room}}  ", "bold")
     if origin.stack:
         line.append(f"{origin.stack[0]} in {source[origin.stack[0]].function}", "cyan")
-        line.append(f", thread {harmless(origin.thread, 100)}", "dim")
+        line.append(f", {thread_title(harmless(origin.thread, 100))}", "dim")
     else:
         line.append("when the recording began", "dim")
     return line

@@ -16,7 +16,7 @@ from typing import NamedTuple
 from labrpc.analysis.recording.thread_waits import Wait
 from labrpc.base.code_rules import CALLS_RETURN, ENDS_AFTER_KILL, HANDLERS_RETURN, NO_DEADLOCK, RUN_LIMIT
 from labrpc.base.host_names import group_of, host_title
-from labrpc.base.thread_names import CALL
+from labrpc.base.thread_names import CALL, is_of_the_lab, shown_name
 from labrpc.base.verdict import RULES, Verdict
 from labrpc.wire.codec import Record
 from tester.base.text import listed, seconds
@@ -473,7 +473,7 @@ class _EndOfRun:
         # A thread that polls is usually asleep, and a short stall is not what has kept the work from being done.
         if wait.goes_on_by_itself and not is_cause and not self._is_old(origin.at):
             return Finding(step, (origin,), events)
-        who = f"{host_title(origin.host)}'s {_thread_title(origin.thread)}"
+        who = _thread_on(origin.host, origin.thread)
         place = self._source.place(origin.stack[0])
         if self._waits_only_for_a_moment(wait):
             return Finding(f"{step}; {who} is still running, at {place}", (origin,), events)
@@ -524,5 +524,9 @@ def _counted_errors(replies: Sequence[Message]) -> str:
     return listed(counts)
 
 
-def _thread_title(name: str) -> str:
-    return name.replace(CALL, "call of ") if name.startswith((CALL, "task ")) else f"thread {name}"
+def _thread_on(host: str, name: str) -> str:
+    if name.startswith((CALL, "task ")):
+        return f"{host_title(host)}'s {name.replace(CALL, 'call of ')}"
+    if is_of_the_lab(name):
+        return f"{shown_name(name)} on {host_title(host)}"
+    return f"{host_title(host)}'s thread {name}"

@@ -26,6 +26,7 @@ from tester.judge.trace.packet_text import SOCKET
 from tester.judge.trace.run_elements import Call, Message, Note
 from tester.report.causes.lock_holds import holds_of
 from tester.report.causes.named_events import deciding_reply
+from tester.report.story.service_labels import service_label
 from tester.report.timeline.pictures.picture import INDENT, WRONG, Picture, Scene, wrapped
 
 __all__ = ["operations_picture"]
@@ -139,7 +140,7 @@ def _progress(scene: Scene, call: Call) -> str:
     for request, reply in scene.answers:
         is_of_the_call = is_clerk(call.host) and request.source == call.host and request.order > call.order
         if is_of_the_call and reply.order == scene.verdict.blamed_event:
-            return f"is sent the answer {_answer(reply)} at {seconds(reply.sent)}"
+            return f"is still running; {host_title(reply.source)} answers {_answer(reply)} at {seconds(reply.sent)}"
     took = scene.trace.end - call.start
     return f"has not returned after {took / 1e9:.1f} s" if took > _LONG_NS else "is still running"
 
@@ -247,6 +248,8 @@ def _comes_in_time(scene: Scene, reply: Message, end: int) -> bool:
 
 
 def _answer(reply: Message) -> str:
+    if reply.method in ("Storage.begin_write", "Storage.end_write"):  # a worker never sees what these return
+        return service_label(reply, None)
     is_plain = reply.is_of_the_lab and isinstance(reply.body, Record)
     return result_text(reply.body.fields, 40) if is_plain else words(reply.body, 40)
 

@@ -1,4 +1,4 @@
-"""Whichever method of a solution returns None, the verdict is about that method, and never the tester's own error."""
+"""Whichever method of a solution returns None or raises an exception, the verdict is about that method."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ from typing import NamedTuple
 
 import pytest
 
-from labrpc.base.code_rules import NO_MISUSE
+from labrpc.base.code_rules import NO_MISUSE, THREADS_SURVIVE
 from labrpc.base.verdict import Verdict
 from labrpc.errors import CodeFault
 from tester.clusters.raft_cluster import RaftCluster
@@ -47,6 +47,16 @@ WITH_RESULTS = [
     Method("txnkv/clerk.py", "TxnClerk.get", "6A", "test_stale_versions", items=3),
     Method("txnkv/clerk.py", "TxnClerk.put", "6A", "test_commit_in_one_group"),
     Method("txnkv/clerk.py", "TxnClerk.commit", "6A", "test_stale_versions"),
+]
+
+WITHOUT_RESULTS = [
+    Method("mapreduce/worker.py", "Worker.run", "1A", "test_index"),
+    Method("raft/raft.py", "Raft.snapshot", "2D", "test_snapshot_basic"),
+    Method("kvraft/lock.py", "Lock.acquire", "3A", "test_lock_one_client"),
+    Method("kvraft/lock.py", "Lock.release", "3A", "test_lock_one_client"),
+    Method("kvraft/rsm.py", "RSM.kill", "3B", "test_rsm_shutdown"),
+    Method("shardkv/controller.py", "Controller.start", "5A", "test_one_group"),
+    Method("txnkv/clerk.py", "TxnClerk.transact", "6A", "test_contention_ends"),
 ]
 
 WRAPPER = """
@@ -104,6 +114,14 @@ def test_no_test_of_the_part_ends_in_its_own_exception(tmp_path, method, express
     for test in graded_tests(method.part):
         with contextlib.suppress(pytest.skip.Exception):  # the test needs the real clock
             assert isinstance(attempt(test.name, 1, solution=solution), AssertionError | None), test.name
+
+
+@pytest.mark.parametrize("method", [*WITH_RESULTS, *WITHOUT_RESULTS], ids=lambda method: method.name)
+def test_an_exception_is_reported_under_the_name_of_the_method(tmp_path, method):
+    verdict = Verdict.of(attempt(method.test, 1, solution=with_slip(tmp_path, method, "{}['key']")))
+
+    assert_breaks(verdict, THREADS_SURVIVE, type="KeyError")
+    assert f" {method.name.partition('.')[2]}() raised KeyError" in verdict.text
 
 
 def test_a_refusal_without_a_code_does_no_harm(tmp_path):

@@ -8,7 +8,7 @@ import pytest
 
 from labrpc.analysis.recording.recording import Log, ServerState
 from labrpc.base.code_rules import ENDS_AFTER_KILL, THREADS_SURVIVE
-from labrpc.wire.codec import encode
+from labrpc.wire.codec import Record, encode
 from labrpc.wire.journal import Booted, Returned, Stopped
 from tester.judge.commitment import ON_A_MAJORITY
 from tester.judge.elections import ONE_LEADER
@@ -16,6 +16,7 @@ from tester.judge.following import KEEPS_ACKNOWLEDGED
 from tester.judge.linearizability import LINEARIZABLE
 from tester.judge.progress import LEADER_IN_TIME
 from tester.judge.trace.journal_reader import read
+from tester.judge.trace.run_elements import Call
 from tester.report.causes.named_events import answerers, last_interruption
 from tester.report.timeline.pictures.choice import picture_of
 from tester.report.timeline.pictures.log_rows import LACKING, observed_rows, rows_by_messages
@@ -126,9 +127,23 @@ def test_the_call_of_a_crashed_clerk_does_not_hang(crashes):
     assert ("crash" in text, "has not returned" in text, "sends nothing" in text) == (crashes, not crashes, not crashes)
 
 
-@pytest.mark.parametrize(("blamed_event", "words"), [(7, "is still running"), (9, "is sent the answer NO_KEY")])
+@pytest.mark.parametrize(("blamed_event", "words"), [(7, "is still running"), (9, "answers NO_KEY")])
 def test_a_call_whose_answer_is_the_verdict_is_shown_with_that_answer(blamed_event, words):
     story = Story()
     story.begin("c0", "get")
     story.rpc("c0", "0", "KV.get", {"key": "lock"}, value="", version=0, err="NO_KEY")
     assert words in drawn(story, LINEARIZABLE.broken("", "0", "c0", events=[blamed_event]))
+
+
+@pytest.mark.parametrize(
+    ("result", "words"),
+    [
+        (Record("RaisedTimeout", {"text": "slow"}), "TimeoutError('slow')"),
+        (Record("RaisedNoEffect", {"text": "full"}), "NoEffect('full')"),
+    ],
+)
+def test_an_operation_that_has_raised_shows_its_exception(result, words):
+    trace = read(Story().events)
+    trace.calls.append(Call("c0", 1, "upload", (), start=0, end=0, result=result))
+    picture = picture_of(trace, LINEARIZABLE.broken("", "c0"))
+    assert words in picture.lines[0].plain

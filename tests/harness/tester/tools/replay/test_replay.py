@@ -292,7 +292,7 @@ def test_quitting_ends_the_run_without_a_traceback(replay, commands):
 
 def test_a_client_is_a_place_to_break_in(replay):
     _, text = replay("test_linearizable", "--seed", "1", "--break", "server=c1,time=1", commands="w\nq\n")
-    assert re.search(r"clerk 1 at 1\.\d+ s, thread test calls \w+", text)
+    assert re.search(r"clerk 1 at 1\.\d+ s, the test's call of \w+", text)
     assert "kvraft/clerk.py" in text
 
 
