@@ -16,6 +16,7 @@ from labrpc.base.host_names import host_title
 from labrpc.errors import CodeFault, InvariantViolation
 from labrpc.wire.journal import Annotated, Controlled, Faulted, Journal, Returned, Sent
 from labrpc.wire.journal_search import Search, first, latest, naming
+from tester.base.text import listed
 from tester.clusters.cluster import Task
 from tester.clusters.examining import latest_request, latest_result
 from tester.clusters.own_cluster import ClassCluster
@@ -71,6 +72,7 @@ class MapReduceCluster(ClassCluster):
         arguments = {"files": list(inputs), "reduces": reduces, "inputs": dict(inputs)}
         super().__init__(run, _SERVERS, arguments=arguments, patience=_TIME_LIMIT, time_limit=_TIME_LIMIT, **options)
         self._job = job
+        self._input_clause = "" if inputs else "; this job has no input files"
         files = "1 input file" if len(inputs) == 1 else f"{len(inputs) or 'no'} input files"
         tasks = "1 reduce task" if reduces == 1 else f"{reduces} reduce tasks"
         self._stage = f"in job {len(run.clusters)} of the test, with {files} and {tasks}"
@@ -139,7 +141,7 @@ class MapReduceCluster(ClassCluster):
                     f"{host_title(worker)} has not called {function} {when}, though the test expects it to get a task"
                 )
                 with self.examining(latest(Sent, source="coordinator", target=worker), latest_request(by=worker)):
-                    raise TASKS_GO_ON.failed(text + self._who_is_gone(), worker)
+                    raise TASKS_GO_ON.failed(text + self._circumstances(), worker)
 
     def resume_for_one_write(self, worker: str, *, crashes: bool = False) -> None:
         """Lets a paused worker run until it has written a file, and pauses it again before it can rename the file.
@@ -183,7 +185,7 @@ class MapReduceCluster(ClassCluster):
                 first(Controlled, lambda call: call.at >= began, name="done"),
             ):
                 raise JOB_ENDS.failed(
-                    f"done() is still False after {PATIENCE:g} s; {fault}{self._who_is_gone()}", "coordinator"
+                    f"done() is still False after {PATIENCE:g} s; {fault}{self._circumstances()}", "coordinator"
                 )
 
     def finish(self) -> None:
@@ -203,7 +205,7 @@ class MapReduceCluster(ClassCluster):
                 ):
                     raise WORKERS_LEAVE.failed(
                         f"{host_title(worker)} is still in run(), {PATIENCE:g} s after the job was done; run() must "
-                        "return when the job ends",
+                        f"return when the job ends{self._input_clause}",
                         worker,
                     )
         if not self.is_done():
@@ -270,12 +272,18 @@ class MapReduceCluster(ClassCluster):
         call = self.latest_call()
         if fault := self._expected.fault_in(self.control("storage", "outputs")):
             half_written = [latest(Sent, source=writer, method="Storage.begin_write") for writer in fault.hosts]
-            fault = replace(fault, text=f"{why}, but {fault}", hosts=tuple(dict.fromkeys((*fault.hosts, host))))
+            text = f"{why}, but {fault}{self._input_clause}"
+            fault = replace(fault, text=text, hosts=tuple(dict.fromkeys((*fault.hosts, host))))
             raise naming(fault, self.journal, *half_written, _late_requests, call).error(InvariantViolation)
 
-    def _who_is_gone(self) -> str:
-        gone = [host_title(worker) for worker in self._runs if not self.coordinator.is_up(worker)]
-        return f"; {', '.join(gone)} crashed" if gone else ""
+    def _circumstances(self) -> str:
+        """Returns clauses on what the test has done that may explain why the job does not go on, or ""."""
+        clauses = self._input_clause
+        if crashed := [host_title(worker) for worker in self._runs if not self.coordinator.is_up(worker)]:
+            clauses += f"; {', '.join(crashed)} crashed"
+        if paused := [host_title(worker) for worker in self._runs if self.coordinator.is_paused(worker)]:
+            clauses += f"; the test keeps {listed(paused)} paused"
+        return clauses
 
 
 def _late_requests(journal: Journal) -> list[int]:

@@ -11,6 +11,7 @@ from collections.abc import Iterable, Iterator, Sequence
 import pytest
 
 from tester.base.course_parts import course_races, course_risk_cost
+from tester.base.terminal_excerpt import clipped
 from tester.base.text import listed, some, wrapped_lines
 from tester.engine.risks import cost_sentence, is_only_risk
 from tester.judge.data_races import NO_RACE
@@ -27,6 +28,9 @@ __all__ = ["Summary"]
 
 _OF_PYTEST = 4
 """pytest ends with its totals and up to two lines about stopping early, and then the shell prints its prompt."""
+
+_MOST_OTHER_VERDICTS = 3
+"""One bug may fail dozens of tests, and the verdicts of all of them would bury its report."""
 
 _RUN_NUMBER = re.compile(r"\[run\d+\]|(?<=\[)run\d+-|-run\d+\b")
 
@@ -163,15 +167,27 @@ def _points_lines(reporter: pytest.TerminalReporter, failed: Sequence[FailedRun]
 
 
 def _shared_report_lines(group: Sequence[FailedRun]) -> Iterator[str]:
-    """Names the other tests that have failed like the first run in `group`, which is the one that pytest shows."""
+    """Names the other tests that break the same rule as the first run in `group`, whose report pytest shows."""
     shown_test, *other_tests = _test_names(group)
     if not other_tests:
         return
-    yield f"The failure of {shown_test} (rule {group[0].verdict.rule}) also occurs in {listed(other_tests)}."
+    rule = group[0].verdict.rule
+    yield f"{shown_test} breaks the rule {rule}, which is also broken in {listed(other_tests)}; the causes may differ."
+    for run in _with_other_verdicts(group)[:_MOST_OTHER_VERDICTS]:
+        yield f"  {run.source.head_line}: {clipped(run.verdict.text)}"
     # The same violation may cost all points in one test, and only some in another.
     harmless = [run for run in group if is_only_risk(run.verdict)]
     if 0 < len(harmless) < len(group) and (cost := cost_sentence(harmless[0].verdict, course_risk_cost())):
         yield f"In {some([run.source.head_line for run in harmless])}, {cost}."
+
+
+def _with_other_verdicts(group: Sequence[FailedRun]) -> list[FailedRun]:
+    """Returns the first run of each further test in `group`, unless an earlier one has the same verdict."""
+    runs = [group[0]]
+    for run in group:
+        if all(run.test != earlier.test and run.verdict.text != earlier.verdict.text for earlier in runs):
+            runs.append(run)
+    return runs[1:]
 
 
 def _test_names(runs: Iterable[FailedRun]) -> list[str]:

@@ -200,8 +200,8 @@ def _failing_test(test: TestScore, artefacts: Mapping[Job, Mapping[str, bytes]])
 
 
 def _failing_alike(tests: Sequence[TestScore], artefacts: Mapping[Job, Mapping[str, bytes]]) -> Iterator[Markup]:
-    """Yields one shared section for tests that always fail in the same way."""
-    yield tag("h3", f"{len(tests)} tests fail in every run, all in the same way")
+    """Yields one shared section for tests that always break the same rule."""
+    yield tag("h3", f"{len(tests)} tests break the same rule in every run")
     names = [tag("span", f"{test.rule.part} ", code(test.rule.test), id=anchor(test)) for test in tests]
     yield tag("p", join(names, ", "))
     yield _kind(tests[0], kinds_of(tests[0])[0], artefacts)
@@ -214,7 +214,7 @@ def _kind(test: TestScore, kind: SimilarFailures, artefacts: Mapping[Job, Mappin
     pieces = [
         tag("p", kind.verdict, class_="verdict"),
         *([tag("p", plain(cost))] if (cost := test.cost_of(example)) else []),
-        tag("p", kind.runs if len(kind.failures) == 1 else f"{kind.runs} that fail in the same way", class_="soft"),
+        tag("p", kind.runs if len(kind.failures) == 1 else f"{kind.runs} that break the same rule", class_="soft"),
         tag("p", NO_REPLAY, class_="soft") if test.rule.is_secret else command,
     ]
     for place, failure in enumerate(kept):

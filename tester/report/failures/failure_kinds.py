@@ -139,10 +139,10 @@ def of_the_code_itself(runs: Iterable[FailedRun]) -> list[FailureKind]:
 
 
 def kinds_text(kinds: Sequence[FailureKind]) -> str:
-    """Returns a suffix for a count of failed runs: ", in 3 ways", ", alike", or "" for a single run."""
+    """Returns a suffix for a count of failed runs: ", in 3 ways", ", by the same rule", or "" for one run."""
     if len(kinds) > 1:
         return f", in {len(kinds)} ways"
-    return ", alike" if len(kinds[0].runs) > 1 else ""
+    return ", by the same rule" if len(kinds[0].runs) > 1 else ""
 
 
 def summary(kinds: Mapping[str, Sequence[FailureKind]], runs: Counter[str]) -> Iterator[str]:

@@ -359,7 +359,9 @@ class _EndOfRun:
         if request.arrivals and not has_reply and handlers:
             text = f"{server} has not answered {request.method} from {caller}"
             yield self._finding(text, handlers[0], (request.order,))
-        text = f"{caller} has no answer from {server} to its last {request.method} request"
+        is_a_write = request.method in ("Storage.begin_write", "Storage.end_write")
+        method = "Storage.write" if is_a_write else request.method
+        text = f"{caller} has no answer from {server} to its last {method} request"
         yield self._finding(text, call, (request.order,))
 
     def _without_requests(self, host: str, call: Wait) -> Iterator[Finding]:
@@ -425,6 +427,10 @@ class _EndOfRun:
             band.fault == PAUSE and host in band.hosts and not self._is_old(band.end) for band in self._trace.bands
         )
 
+    def _is_paused_at_the_end(self, host: str) -> bool:
+        pauses = (band for band in self._trace.bands if band.fault == PAUSE and host in band.hosts)
+        return any(band.is_in_force(self._trace.events) for band in pauses)
+
     def _servers(self) -> list[str]:
         """Returns the running servers of the Raft group that the verdict is about."""
         servers = [host for host in self._hosts if host in self._roles]
@@ -470,6 +476,9 @@ class _EndOfRun:
             function = self._source.function(origin.stack[-1])
             text = f"{step}; {host_title(origin.host)}'s thread in {function} ended at {seconds(origin.at)}"
             return Finding(text, (origin,), events, is_cause)
+        if self._is_paused_at_the_end(origin.host):  # then its thread cannot go on, whatever it waits for
+            text = f"{step}; the test has paused {host_title(origin.host)} at {self._source.place(origin.stack[0])}"
+            return Finding(text, (origin,), events)
         # A thread that polls is usually asleep, and a short stall is not what has kept the work from being done.
         if wait.goes_on_by_itself and not is_cause and not self._is_old(origin.at):
             return Finding(step, (origin,), events)

@@ -17,9 +17,10 @@ from tester.judge.job_output import ALL_KEYS, KEY_ONCE, OUTPUT_FILES, RIGHT_LINE
 from tester.judge.trace.journal_reader import read
 from tester.report.failures.evidence import Evidence
 from tester.report.failures.report import Report
+from tests.harness.audit.failures import witnessed_failures
 from tests.harness.conftest import ROOT
 from tests.harness.solutions import plant_mutant
-from tests.harness.verdicts import breaks
+from tests.harness.verdicts import breaks, golden
 
 
 def first_failure(solution, tests) -> str:
@@ -141,3 +142,13 @@ def test_a_job_must_stay_done(monkeypatch):
         monkeypatch.setattr(cluster, "is_done", iter([True, False]).__next__)
         with breaks(JOB_ENDS):
             cluster.finish()
+
+
+def test_the_verdict_and_the_finding_say_that_a_worker_is_paused(tmp_path):
+    change = Replacement("mapreduce/coordinator.py", "TASK_TIMEOUT = 10", "TASK_TIMEOUT = 1000")
+    ChangedSolution("changed", ROOT, "", [change]).write(tmp_path)
+    with witnessed_failures(tmp_path, "test_worker_comes_back", 1) as (failure, _):
+        report = failure.report
+
+    golden(report.verdict.text)
+    assert "the test has paused worker 0" in report.causes.findings[0].text

@@ -111,8 +111,30 @@ def test_the_points_of_many_parts_do_not_push_the_failure_off_the_screen(pyteste
 def test_one_bug_prints_one_report_but_junit_has_all(pytester, options, reports):
     text = run_in_process(pytester, *ARGUMENTS, "-n0", "--junitxml=all.xml", *options).stdout.str()
     assert len(re.findall(r"(?m)^_+ test_\w+ _+$", text)) == reports
-    assert ("also occurs in test_" in text) == (reports == 1)
+    assert ("also broken in test_" in flattened(text)) == (reports == 1)
     assert [bool(code_section(each.text)) for each in ElementTree.parse("all.xml").iter("failure")] == [True, True]
+
+
+def test_another_verdict_on_the_same_rule_is_not_hidden(pytester):
+    pytester.makepyfile(
+        test_two="""
+        from tester.testing import part
+
+        def demand(value):
+            assert value == 0, f"the value is {value}"
+
+        @part("2A", points=1)
+        def test_first(lab_run): demand(1)
+
+        @part("2A", points=1)
+        def test_second(lab_run): demand(2)
+
+        @part("2A", points=1)
+        def test_third(lab_run): demand(1)
+        """
+    )
+    lines = run_in_process(pytester, "test_two.py", "--seed=1", "-n0").stdout.lines
+    assert [line for line in lines if line.startswith("  test_")] == ["  test_second: the value is 2"]
 
 
 def block_of(story, rows, monkeypatch, boxes=("the box",), **parts):

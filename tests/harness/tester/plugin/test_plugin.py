@@ -335,7 +335,7 @@ def test_similar_failures_are_counted_and_only_the_first_is_shown_in_full(run_py
     assert "FAILED" not in text
     result.stdout.fnmatch_lines(
         [
-            "test_many_elections: 3 of 3 runs failed, alike",
+            "test_many_elections: 3 of 3 runs failed, by the same rule",
             "     3 runs: server * voted for * and for * in term * (§5.2: at most one vote per term) at * s",
             "             seeds 1, 2, 3",
             "one report is shown for each kind of failure; *",
@@ -348,7 +348,7 @@ def test_runs_that_fail_before_there_is_a_cluster_are_counted_too(run_pytest, tm
     own = tmp_path / "test_own.py"
     own.write_text("def test_own(raft_cluster):\n    raft_cluster(servers=0)\n")
     text = run_pytest("--seed", "7", "--runs", "2", tests=str(own)).stdout.str()
-    assert "test_own: 2 of 2 runs failed, alike" in text
+    assert "test_own: 2 of 2 runs failed, by the same rule" in text
     assert "seeds 7, 8" in text
 
 

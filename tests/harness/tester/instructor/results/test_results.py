@@ -566,7 +566,7 @@ def test_what_every_run_of_every_test_says_is_told_once(tmp_path: Path) -> None:
     write(_with_one_that_does_not_start(MadeUpStore()), COURSE, tmp_path)
     page = (tmp_path / "submissions" / "zoe" / "report.html").read_text(encoding="utf-8")
     assert page.count('class="failure"') == 1
-    assert "8 tests fail in every run, all in the same way" in page
+    assert "8 tests break the same rule in every run" in page
     assert len(list(tmp_path.glob("submissions/zoe/failures/*"))) == 2
 
 
