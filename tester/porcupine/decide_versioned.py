@@ -24,7 +24,7 @@ from __future__ import annotations
 from bisect import bisect_left
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, replace
-from math import inf
+from math import inf, nextafter
 from typing import Any, TypeAlias
 
 from tester.porcupine.explain import where
@@ -381,7 +381,22 @@ def _refutation(operations: Sequence[Operation], explained: _Conflict, describe:
     )
     if culprit == explained.high and _is_symmetric(operations, explained):
         explained = replace(explained, low=culprit, high=explained.low)
+    explained = _impossible_refusal(operations, culprit) or explained
     return Finding(key.order(), culprit, _sentence(operations, explained, describe))
+
+
+def _impossible_refusal(operations: Sequence[Operation], culprit: int) -> _Conflict | None:
+    """Returns the conflict of a put that ended in VERSION, if no put called by then can have made a version to find.
+
+    In the whole history, a later put may create that version, and would be blamed for doing so too late.
+    """
+    put = operations[culprit]
+    if put.input.op != "put" or put.return_time is None or put.output.err != "VERSION":
+        return None
+    conflict = _Key(operations, nextafter(put.return_time, inf)).conflict
+    if conflict is None or (conflict.kind, conflict.low) != ("nobody", culprit):
+        return None
+    return replace(conflict, kind="refusal")
 
 
 def _is_symmetric(operations: Sequence[Operation], conflict: _Conflict) -> bool:
@@ -403,6 +418,8 @@ def _sentence(operations: Sequence[Operation], conflict: _Conflict, describe: _D
     low, key, version = where(operations[conflict.low], describe), operations[conflict.low].input.key, conflict.version
     if conflict.kind == "nobody":
         return f"no put can have created version {version} of {key!r}; " + low + " needs that version"
+    if conflict.kind == "refusal":
+        return f"a put of {key!r} was wrongly refused; " + low + _right_answer(operations[conflict.low], version)
     if conflict.kind == "nothing":
         return "a missing key cannot have a value or a version; " + low + " reports one"
     if conflict.kind == "absent":
@@ -419,10 +436,22 @@ def _sentence(operations: Sequence[Operation], conflict: _Conflict, describe: _D
         text = f"a put of {key!r} was wrongly refused; " + low + " had the right version; " + high
         text += f" shows that the key had version {own.input.version}, and no other put can have changed that in time"
         return text + _reading(operations, own, describe)
-    needed = own.output.version if own.input.op == "get" else 0 if err == "NO_KEY" else own.input.version
+    if err == "NO_KEY":
+        text = f"a {own.input.op} of {key!r} wrongly returned NO_KEY; " + low + " found no key; "
+        return text + high + " shows that the key existed before that call"
+    needed = own.output.version if own.input.op == "get" else own.input.version
     verb = "saw" if own.input.op == "get" else "acted on"
     text = f"a {own.input.op} {verb} an outdated version of {key!r}; " + low + f" saw version {needed}; "
     return text + high + f" shows that version {version + 1} existed before that call"
+
+
+def _right_answer(refused: Operation, unmade_version: int) -> str:
+    """Says why the put `refused` cannot have ended in VERSION, given that nobody has made `unmade_version`."""
+    if unmade_version > 1:
+        return " had the right version, or else the key was missing; no put can have created a later version by then"
+    if refused.input.version == 0:
+        return " had the right version for a missing key, and no other put can have created the key by then"
+    return " should have returned NO_KEY, because no put can have created the key by then"
 
 
 def _reading(operations: Sequence[Operation], refused: Operation, describe: _Describe) -> str:

@@ -9,6 +9,7 @@ from tester.judge.wrong_results import blame_wrong_results
 from tester.porcupine import KvInput, KvOutput, Operation, kv_model
 from tests.harness.audit.failures import witnessed_failures
 from tests.harness.solutions import changed_reference
+from tests.harness.verdicts import golden
 
 
 def put(clerk, version, err, start, end):
@@ -46,6 +47,27 @@ def test_a_refutation_blames_the_results_that_may_be_wrong(operations, named, bl
 
     assert clerks_of(refutation.named) == named
     assert clerks_of([refutation.culprit, *refutation.rivals]) == blamed
+
+
+LATER_PUTS = [put("y", 0, "OK", 10, 11), put("z", 1, "OK", 12, 13)]
+REFUSALS = {
+    "VERSION for a missing key": [put("a", 1, "VERSION", 2, 3)],
+    "VERSION for a key that is created later": [put("a", 1, "VERSION", 2, 3), LATER_PUTS[0]],
+    "VERSION for a key that is written twice later": [put("a", 5, "VERSION", 2, 3), *LATER_PUTS],
+    "VERSION for version 0 of a missing key": [put("a", 0, "VERSION", 2, 3), *LATER_PUTS],
+    "VERSION for the right version": [put("b", 0, "OK", 0, 1), put("a", 1, "VERSION", 2, 3), LATER_PUTS[1]],
+    "NO_KEY for a key that exists": [put("b", 0, "OK", 0, 1), put("a", 1, "NO_KEY", 2, 3)],
+    "NO_KEY for version 0": [put("a", 0, "NO_KEY", 2, 3)],
+    "NO_KEY from a get": [put("b", 0, "OK", 0, 1), Operation("a", KvInput("get", "k"), 2, KvOutput("NO_KEY"), 3)],
+}
+
+
+@pytest.mark.parametrize("history", REFUSALS.values(), ids=REFUSALS)
+def test_a_wrong_refusal_is_named_as_such(history):
+    refutation = refutation_of(kv_model(), history, blame=blame_wrong_results)
+
+    assert refutation.culprit.client_id == "a"
+    golden(refutation.why)
 
 
 @pytest.mark.slow
