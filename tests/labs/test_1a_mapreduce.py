@@ -81,7 +81,8 @@ def test_no_task_twice(mapreduce_cluster):
     for (function, subject), times in calls.items():
         with cluster.examining(cluster.handed_out(function, subject)):
             assert times == 1, (
-                f"{function} was called {times} times for {subject!r}, though no task took {TASK_TIMEOUT:g} s"
+                f"{function} was called {times} times for {subject!r}, though no worker failed and each call took less "
+                f"than {TASK_TIMEOUT:g} s"
             )
     cluster.finish()
 
