@@ -80,6 +80,12 @@ def test_who_has_not_applied_a_command_is_named(tmp_path):
         raise error
 
 
+def test_a_command_that_was_started_again_has_had_only_the_time_of_its_last_start(tmp_path):
+    _, error = attempt(tmp_path, "test_only_one_can_lead", "index = committed_index(self.match_index)", "index = 0")
+    with breaks(APPLIED_IN_TIME, index=5):
+        raise error
+
+
 def test_a_lock_that_is_held_while_apply_ch_is_full_is_a_warning(tmp_path):
     under_lock = f"with self.mu:\n                    {APPLY}"
     run, error = attempt(tmp_path, "test_concurrent_starts", APPLY, under_lock)
