@@ -16,7 +16,7 @@ from tester.clusters.txn_cluster import TxnCluster
 from tester.judge.control_results import RESULT_TYPES
 from tester.judge.linearizability import LINEARIZABLE, SERIALIZABLE
 from tester.porcupine import KvOutput, Operation
-from tests.harness.verdicts import assert_breaks, breaks
+from tests.harness.verdicts import assert_breaks, breaks, golden_error
 
 
 def test_a_refused_put_names_the_server_that_gave_its_version():
@@ -120,3 +120,11 @@ def test_a_commit_must_not_return_the_result_of_a_put(monkeypatch):
         monkeypatch.setattr(clerk, "call", lambda *_: "OK")
         with breaks(RESULT_TYPES, clerk.name, call="commit"):
             clerk.commit({}, {"k": "a"})
+
+
+def test_a_client_that_has_crashed_cannot_restart():
+    with KVCluster(Run(1)) as cluster:
+        clerk = cluster.clerk()
+        cluster.crash(clerk.name)
+        with golden_error():
+            cluster.start(clerk.name)
