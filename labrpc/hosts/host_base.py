@@ -187,7 +187,10 @@ class HostBase:
             for unmarked in (getattr(own, method, None) for own in self.services if service_name(own) == service):
                 if code := getattr(undecorated(unmarked), "__code__", None):
                     site = f"{self.short_path(code.co_filename)}:{code.co_firstlineno}"
-                    raise UsageError(f"{item.method} is no handler: put @rpc above its definition ({site})")
+                    raise UsageError(f"{item.method} is not an RPC handler; put @rpc above its definition ({site})")
+            if full_names := sorted(name for name in handlers if name.partition(".")[2] == item.method):
+                suggestion = " or ".join(f'"{name}"' for name in full_names)
+                raise UsageError(f"the name of a handler begins with its service, so call {suggestion}")
             known = sorted({name.partition(".")[0] for name in handlers})
             if service not in known:
                 raise UsageError(f"{self.name} has no service {service}; it has {', '.join(known) or 'none'}")

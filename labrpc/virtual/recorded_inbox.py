@@ -334,7 +334,7 @@ def _compare(record: Stepped, step: Step) -> Difference | None:
     was = [effect for effect in record.effects if isinstance(effect, _COMPARED_EFFECTS)]
     now = [_with_digests(effect) for effect in step.effects if isinstance(effect, _COMPARED_EFFECTS)]
     for before, after in zip(was, now, strict=False):
-        if before != after:
+        if before != after and not _is_reworded(before, after):
             return Difference(min(before.at, after.at), before, after)
     if len(was) != len(now):
         missing = was[len(now)] if len(was) > len(now) else None
@@ -344,3 +344,10 @@ def _compare(record: Stepped, step: Step) -> Difference | None:
     if (recorded.clock, recorded.wake) != (step.clock, step.wake):
         return Difference(record.now, recorded, step)
     return None
+
+
+def _is_reworded(before: frames.Effect, after: frames.Effect) -> bool:
+    """Whether both refuse the same request. The release that has made the recording may have used other words."""
+    if not (isinstance(before, frames.Answer) and isinstance(after, frames.Answer)):
+        return False
+    return bool(before.error and after.error) and (before.at, before.call) == (after.at, after.call)

@@ -66,6 +66,10 @@ CALLS = {
         '    def go(self): self.ends[1].call("Raft.ping", Ping(1))\n',
         "server 1 refused Raft.ping from server 0: it has no service Raft; it has Server",
     ),
+    "a method without its service": (
+        '    def go(self): self.ends[1].call("ping", Ping(1))\n',
+        'refused ping from server 0: the name of a handler begins with its service, so call "Server.ping"',
+    ),
     "unknown method": (
         '    def go(self): self.ends[1].call("Server.pong", Ping(1))\n',
         "server 1 refused Server.pong from server 0: it has no method Server.pong; it has Server.ping",

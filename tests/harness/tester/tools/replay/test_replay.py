@@ -13,7 +13,9 @@ from typer.testing import CliRunner
 from labrpc.errors import RunLimitExceeded, UsageError
 from labrpc.virtual.debugger import Break
 from labrpc.virtual.in_process_machines import InProcessMachines
-from labrpc.virtual.recorded_inbox import Inbox, InboxHead, RecordingMachines, replay_alone
+from labrpc.virtual.recorded_inbox import Inbox, InboxHead, RecordingMachines, Stepped, _compare, replay_alone
+from labrpc.virtual.step_machine import Step
+from labrpc.wire import frames
 from labrpc.wire.journal import Journal
 from tester.cli import app
 from tester.clusters.raft_cluster import RaftCluster
@@ -544,3 +546,10 @@ def test_a_file_that_is_no_inbox_is_refused(recorded, tmp_path, damage, expected
 def test_a_file_that_is_not_there(tmp_path):
     with pytest.raises(UsageError, match="No such file"):
         Inbox.load(tmp_path / "nothing")
+
+
+@pytest.mark.parametrize(("error", "differs"), [("in other words", False), ("", True)])
+def test_a_refusal_may_be_worded_differently_than_in_the_recording(error, differs):
+    record = Stepped(1, 0, 0, [], [frames.Answer(5, 1, None, "no such service")], 5, None)
+    step = Step([frames.Answer(5, 1, None, error)], 5, None)
+    assert (_compare(record, step) is not None) == differs
