@@ -14,6 +14,7 @@ __all__ = [
     "FIGURE_2",
     "HANDLERS_RETURN",
     "IS_IMPLEMENTED",
+    "LOST_VALUE",
     "NOT_PAUSED",
     "NO_DEADLOCK",
     "NO_MISUSE",
@@ -26,8 +27,20 @@ __all__ = [
     "WARNINGS",
 ]
 
+LOST_VALUE = "lost-value"
+"""The kind of diagnosis for a value that a message does not carry; see `labrpc.wire.lost_values`."""
+
 WARNINGS = frozenset(
-    {"blocked-loop", "breach", "foreign-release", "never-awaited", "rpc-under-lock", "spinning-task", "wait-under-lock"}
+    {
+        LOST_VALUE,
+        "blocked-loop",
+        "breach",
+        "foreign-release",
+        "never-awaited",
+        "rpc-under-lock",
+        "spinning-task",
+        "wait-under-lock",
+    }
 )
 """The kinds of host diagnosis that are only warnings and do not fail the run."""
 

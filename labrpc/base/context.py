@@ -48,6 +48,8 @@ class Environment(Protocol):
 
     def misuse(self, text: str) -> None: ...
 
+    def warn_of_lost_value(self, text: str) -> None: ...
+
 
 class _Thread(threading.local):
     host: Environment | None = None

@@ -21,6 +21,7 @@ from types import CoroutineType, FrameType
 from typing import Any, NoReturn
 
 from labrpc.base import context
+from labrpc.base.code_rules import LOST_VALUE
 from labrpc.base.decision_ledger import Ledger
 from labrpc.base.public_names import known_as
 from labrpc.base.random_streams import Streams
@@ -358,6 +359,12 @@ class HostBase:
             self._warned.add(("error", site))
             described = textwrap.shorten(_describe(error), _LONGEST_ERROR, placeholder=" …")
             self.report("error", f"{text}: {described}", site, self._traceback(error), error_type=type(error).__name__)
+
+    def warn_of_lost_value(self, text: str) -> None:
+        """Warns once of `text`. It names no line, because a reply is encoded after its handler has returned."""
+        if (LOST_VALUE, text) not in self._warned:
+            self._warned.add((LOST_VALUE, text))
+            self.report(LOST_VALUE, text)
 
     def misuse(self, text: str, site: str = "") -> None:
         """Reports that server code misuses the lab. This fails the test, even if the code catches the exception.

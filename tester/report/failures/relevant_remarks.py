@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import NamedTuple
 
-from labrpc.base.code_rules import CALLS_RETURN
+from labrpc.base.code_rules import CALLS_RETURN, LOST_VALUE
 from labrpc.base.verdict import RULES, Verdict
 from labrpc.wire.races import Race
 from tester.base.text import clauses
@@ -101,6 +101,8 @@ def _concerns(warning: Verdict, verdict: Verdict) -> bool:
     only the first host that ran the line, but the same line may hold up a call on any host.
     """
     if warning.place and verdict.breaks(CALLS_RETURN):
+        return True
+    if warning.rule == LOST_VALUE:  # it names the sender, but the harm is done at the receiver
         return True
     if not warning.hosts:
         return verdict.rule not in RULES or RULES[verdict.rule].kind != "safety"
