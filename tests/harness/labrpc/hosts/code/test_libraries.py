@@ -15,6 +15,7 @@ from labrpc.hosts.code.libraries.finder import _SHARED
 from tester.clusters.own.find_project import ProjectSettings
 from tester.clusters.own_cluster import OwnCluster, Script
 from tester.clusters.run import Options, Run
+from tests.harness.conftest import ROOT
 
 END = "\nwith open('answer', 'w') as file: file.write(repr(answer))\n"
 LIBRARIES = {
@@ -331,6 +332,42 @@ def test_own_code_that_needs_ctypes_gets_a_remedy_that_works(answers, tmp_path, 
     write(tmp_path, {"own_native.py": f"{use}\nsize = 4"})
     monkeypatch.syspath_prepend(tmp_path)
     assert answers("from own_native import size as answer", ("own_native",)) == ["4"]
+
+
+def test_the_manuals_launcher_replaces_refused_code_with_a_fake(answers, tmp_path):
+    page = (ROOT / "docs/simulator/simulated-hosts.md").read_text(encoding="utf-8")
+    launcher = page.partition("```python\n")[2].partition("```")[0]
+    broker = "from psutil import Process\nanswer = Process().memory_info().rss"
+    with pytest.raises(CodeFault, match=r"psutil\.Process is not simulated.* fake on the host"):
+        answers({"broker.py": broker})
+
+    write(tmp_path, {"broker.py": f"{broker}{END}import time; time.sleep(9)"})
+    assert answers({"launch.py": launcher}) == ["0"]
+
+
+@pytest.mark.parametrize("function", ["ctypes.CDLL", "psutil.cpu_percent", "resource.getrusage", "syslog.syslog"])
+def test_a_fake_that_is_installed_on_the_host_works_as_advised(answers, tmp_path, function):
+    module = function.partition(".")[0]
+    pytest.importorskip(module)
+    write(tmp_path, {"program.py": f"import {module}\nanswer = {function}(0)"})
+    with pytest.raises(CodeFault, match=rf"{function} is not simulated.* fake on the host"):
+        answers("from program import answer")
+
+    launcher = f"import {module}\n{function} = lambda _: 4\nfrom program import answer"
+    assert answers({"launch.py": launcher}) == ["4"]
+
+
+def test_a_subclass_can_install_a_fake(tmp_path, monkeypatch):
+    source = """import psutil
+class Broker:
+    def load(self): return psutil.cpu_percent()
+class WithFake(Broker):
+    def __init__(self): psutil.cpu_percent = lambda: 4
+"""
+    write(tmp_path, {"brokers.py": source})
+    monkeypatch.syspath_prepend(tmp_path)
+    with contextlib.closing(Run(1)) as run:
+        assert OwnCluster(run, "brokers:WithFake", settings=ProjectSettings(tmp_path)).server(0).load() == 4
 
 
 def test_a_program_that_clears_its_terminal_goes_on(answers):
