@@ -10,7 +10,7 @@ from labrpc.base.code_rules import CALLS_RETURN, NO_MISUSE
 from tester.clusters.run import Options, Run
 from tester.engine.graded import graded_test
 from tester.judge.control_results import RESULT_TYPES
-from tester.judge.progress import APPLIED_IN_TIME
+from tester.judge.progress import APPLIED_IN_TIME, LEADER_IN_TIME
 from tests.harness.solutions import changed_reference
 from tests.harness.verdicts import breaks
 
@@ -83,6 +83,12 @@ def test_who_has_not_applied_a_command_is_named(tmp_path):
 def test_a_command_that_was_started_again_has_had_only_the_time_of_its_last_start(tmp_path):
     _, error = attempt(tmp_path, "test_only_one_can_lead", "index = committed_index(self.match_index)", "index = 0")
     with breaks(APPLIED_IN_TIME, index=5):
+        raise error
+
+
+def test_a_server_that_wins_with_an_older_log_is_the_suspect(tmp_path):
+    _, error = attempt(tmp_path, "test_only_one_can_lead", "self.me, log.last_index,", "self.me, log.last_index + 1,")
+    with breaks(LEADER_IN_TIME):
         raise error
 
 
