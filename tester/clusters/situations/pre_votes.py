@@ -4,13 +4,13 @@ from __future__ import annotations
 
 from labrpc.simulation.held_messages import Flight
 from tester.judge.trace.payload_decoding import message_body
-from tester.judge.trace.raft_exchanges import METHODS, VOTE
+from tester.judge.trace.raft_exchanges import METHODS, VOTE, pre_vote_flag
 
 __all__ = ["PreVotes"]
 
 
 class PreVotes:
-    """A pre-vote has the flag `pre_vote`, or is an RPC that the first candidate calls before it asks for votes.
+    """A pre-vote is a vote request with a flag, or an RPC that the first candidate calls before it asks for votes.
 
     A wrong guess cannot cause a verdict, because it only changes which messages a script lets through.
     """
@@ -40,4 +40,4 @@ class PreVotes:
 
 def _has_flag(flight: Flight) -> bool:
     request = message_body(flight.rpc.payload) if flight.rpc.method == VOTE else None
-    return request is not None and bool(request.fields.get("pre_vote"))
+    return request is not None and bool(pre_vote_flag(request.fields))

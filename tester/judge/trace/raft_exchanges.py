@@ -18,6 +18,7 @@ __all__ = [
     "APPEND",
     "INSTALL",
     "METHODS",
+    "PRE_VOTE_FLAGS",
     "VOTE",
     "Append",
     "Exchange",
@@ -25,6 +26,7 @@ __all__ = [
     "Vote",
     "exchange_of",
     "is_pre_vote",
+    "pre_vote_flag",
     "pre_vote_term",
     "senders_term",
     "term_of",
@@ -33,6 +35,9 @@ __all__ = [
 VOTE, APPEND, INSTALL = METHODS = "Raft.request_vote", "Raft.append_entries", "Raft.install_snapshot"
 
 _VOTE_FIELDS = frozenset({"term", "candidate_id", "last_log_index", "last_log_term"})
+
+PRE_VOTE_FLAGS = "pre_vote", "is_pre_vote", "prevote", "is_prevote"
+"""The usual names of the field that turns a vote request into a pre-vote."""
 
 
 class Exchange:
@@ -68,9 +73,10 @@ class Vote(Exchange):
         self.is_whole = fields.keys() >= _VOTE_FIELDS and type(candidate) is int
         self.candidate, self.last_index, self.last_term = _int(candidate), _int(index), _int(last_term)
         self.offers_log = type(index) is int and type(last_term) is int
-        self.is_pre_vote = bool(fields.get("pre_vote"))
-        self.has_unclear_flag = self.is_pre_vote and fields["pre_vote"] != 1
-        """Whether `pre_vote` has a value such as "no", so that the request may be a real one after all."""
+        flag = pre_vote_flag(fields)
+        self.is_pre_vote = bool(flag)
+        self.has_unclear_flag = self.is_pre_vote and flag != 1
+        """Whether the flag has a value such as "no", so that the request may be a real one after all."""
         self.has_extra_values = any(map(fields.get, fields.keys() - _VOTE_FIELDS))
         """Whether a field that the student has added is set to a true value."""
 
@@ -175,9 +181,14 @@ def term_of(message: Message) -> int:
     return term if type(term) is int else -1
 
 
+def pre_vote_flag(fields: dict[str, Any]) -> Any:
+    """Returns the value of a message's flag for pre-votes, or False if no such flag is set."""
+    return next(filter(None, map(fields.get, PRE_VOTE_FLAGS)), False)
+
+
 def is_pre_vote(message: Message) -> bool:
-    """Whether the name of its RPC, or its `pre_vote` flag, shows that `message` belongs to a pre-vote."""
-    has_flag = isinstance(message.body, Record) and bool(message.body.fields.get("pre_vote"))
+    """Whether the name of its RPC, or its flag, shows that `message` belongs to a pre-vote."""
+    has_flag = isinstance(message.body, Record) and bool(pre_vote_flag(message.body.fields))
     return has_flag or "prevote" in message.method.lower().replace("_", "")
 
 
@@ -197,7 +208,7 @@ def senders_term(message: Message, term: int, exchange: Exchange | None) -> int:
     if exchange is not None and not exchange.is_pre_vote:
         return term
     may_repeat = message.method == VOTE or is_pre_vote(message)
-    is_grant = any(value is True for name, value in message.body.fields.items() if name != "pre_vote")
+    is_grant = any(value is True for name, value in message.body.fields.items() if name not in PRE_VOTE_FLAGS)
     return term if message.reply_to and not (may_repeat and is_grant) else -1
 
 

@@ -10,7 +10,7 @@ from labrpc.base.host_names import CLERKS
 from labrpc.wire.codec import Record
 from tester.judge.trace.message_text import field_text, fields_beside_the_label, kind_of, label_of
 from tester.judge.trace.payload_decoding import err_of
-from tester.judge.trace.raft_exchanges import METHODS, Append, Snapshot, Vote, exchange_of, term_of
+from tester.judge.trace.raft_exchanges import METHODS, PRE_VOTE_FLAGS, Append, Snapshot, Vote, exchange_of, term_of
 from tester.judge.trace.run_elements import Message
 
 __all__ = ["BRIEF", "Detail", "indices", "label", "set_fields"]
@@ -20,7 +20,7 @@ _MOST_ADDED_FIELDS = 3
 _LONGEST = 64
 """This is enough for a request or a reply with a whole configuration of shards."""
 
-_OF_A_VOTE = "term", "candidate_id", "last_log_index", "last_log_term", "pre_vote", "vote_granted"
+_OF_A_VOTE = "term", "candidate_id", "last_log_index", "last_log_term", "vote_granted", *PRE_VOTE_FLAGS
 _OF_AN_APPEND = "term", "leader_id", "prev_log_index", "prev_log_term", "entries", "leader_commit"
 _OF_A_SNAPSHOT = "term", "leader_id", "last_included_index", "last_included_term"
 """The fields that a label words in its own way, or does not need. A student has added all others."""

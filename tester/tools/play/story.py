@@ -25,7 +25,7 @@ from tester.clusters.cluster import Cluster
 from tester.clusters.raft_cluster import RaftCluster
 from tester.clusters.service_cluster import RSMCluster, WithClerks
 from tester.judge.trace.payload_decoding import message_body
-from tester.judge.trace.raft_exchanges import APPEND, VOTE
+from tester.judge.trace.raft_exchanges import APPEND, VOTE, pre_vote_flag
 
 __all__ = ["STEPS", "TICK_NS", "Story", "kind_of"]
 
@@ -187,7 +187,7 @@ class Story:
     def _is_ignored(self, request: Flight, reply: Flight) -> bool:
         asked, answer = (getattr(message_body(flight.payload), "fields", {}) for flight in (request, reply))
         term, told = asked.get("term"), answer.get("term")
-        if asked.get("pre_vote") or answer.get("vote_granted") or type(term) is not int or type(told) is not int:
+        if pre_vote_flag(asked) or answer.get("vote_granted") or type(term) is not int or type(told) is not int:
             return False
         voter = request.rpc.target
         if told >= term or self._coordinator.is_paused(voter):

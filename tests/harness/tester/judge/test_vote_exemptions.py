@@ -72,6 +72,16 @@ def test_only_a_message_that_could_carry_a_vote_ends_the_count(exchange, is_coun
     assert (MAJORITY.name in wire.group.reason_by_skipped_rule) != is_counted
 
 
+@pytest.mark.parametrize(
+    ("flag", "broken"), [("pre_vote", []), ("is_pre_vote", []), ("prevote", []), ("urgent", [ONE_VOTE])]
+)
+def test_a_server_may_grant_two_pre_votes_in_one_term(flag, broken):
+    wire = ListingWire(Elections)
+    for candidate in (0, 1):
+        wire.votes(2, candidate, 5, **{flag: True})
+    assert wire.broken == broken
+
+
 @pytest.mark.parametrize("method", ["poll", "pre_vote"])
 def test_an_election_without_the_papers_request_is_not_counted(method):
     wire = ListingWire(Elections, servers=3)
