@@ -19,18 +19,11 @@ from collections.abc import Callable, Iterator, Set
 from itertools import islice, takewhile
 
 from labrpc.analysis.recording.recording import Change, Recording, Variable
-from labrpc.base.verdict import Verdict
-from tester.judge.applied_commands import IN_ORDER, SAME_COMMAND, SNAPSHOT_AHEAD, SNAPSHOT_STATE
-from tester.judge.commitment import COMMIT_AFTER_CHECK, ON_A_MAJORITY, OWN_TERM
-from tester.judge.election_timers import NEW_TIMEOUT, TIMER_RESET
-from tester.judge.elections import NEW_INDEX
-from tester.judge.following import KEEPS_ACKNOWLEDGED, KEEPS_ITS_LOG
-from tester.judge.graded_rules import STEADY_TERM
-from tester.judge.log_matching import ONE_ENTRY, SAME_PREFIX, TERMS_RISE
+from tester.judge.applied_commands import IN_ORDER, SAME_COMMAND, SNAPSHOT_STATE
+from tester.judge.election_timers import TIMER_RESET
 from tester.judge.progress import LEADER_IN_TIME
-from tester.judge.saved_first import OWN_VOTE_SAVED, TERM_SAVED
-from tester.judge.trace.raft_run import RaftRun
-from tester.judge.trace.run_elements import Message, RunTrace
+from tester.judge.trace.run_elements import Message
+from tester.report.case import Case
 from tester.report.causes.chain import Finding
 from tester.report.causes.code_facts import uses_of
 from tester.report.causes.comparisons.source_facts import attribute_of
@@ -38,7 +31,6 @@ from tester.report.causes.dependencies import Dependencies
 from tester.report.causes.guards import guards_of, last_whole_iteration
 from tester.report.causes.service_reactions import handling_of_index
 from tester.report.causes.steps import Step
-from tester.report.clues.rule_groups import FALSE_LEADER
 
 __all__ = ["Decisions"]
 
@@ -46,8 +38,8 @@ _MOST_WRITES, _FARTHEST = 4, 200
 
 
 class Decisions:
-    def __init__(self, trace: RunTrace, verdict: Verdict, recording: Recording, graph: Dependencies) -> None:
-        self._run, self._verdict, self._origins, self._graph = RaftRun(trace), verdict, recording.origins, graph
+    def __init__(self, case: Case, recording: Recording, graph: Dependencies) -> None:
+        self._run, self._verdict, self._origins, self._graph = case, case.verdict, recording.origins, graph
         self._names = {variable: set(recording.attributes.get(variable, ())) for variable in Variable}
 
     def of_raft(self, action: Step | None) -> list[Step]:
@@ -57,32 +49,23 @@ class Decisions:
             return list(filter(None, [self._count_of_the_last_vote()]))
         if action is None:
             return []
-        return list(filter(None, (*self._of_an_election(action), *self._of_a_log(action))))
+        return list(filter(None, self._behind(action)))
 
-    def _of_an_election(self, action: Step) -> list[Step | None]:
+    def _behind(self, action: Step) -> list[Step | None]:
         verdict = self._verdict
-        if verdict.breaks(*FALSE_LEADER) and not verdict.breaks(NEW_INDEX):
-            return [_last_write(action, self._names[Variable.ROLE])]
-        if verdict.breaks(OWN_VOTE_SAVED, TERM_SAVED, STEADY_TERM, NEW_TIMEOUT):
-            return [_last_write(action, self._names[Variable.TERM])]
         if verdict.breaks(TIMER_RESET):  # the action is the handling of a heartbeat, and the election came later
             latest = action.of.before(len(action.of.trail))
             return [latest and _last_write(latest, self._names[Variable.TERM])]
-        return []
-
-    def _of_a_log(self, action: Step) -> list[Step | None]:
-        verdict = self._verdict
-        if verdict.breaks(KEEPS_ACKNOWLEDGED, KEEPS_ITS_LOG, NEW_INDEX, ONE_ENTRY, SAME_PREFIX, TERMS_RISE):
-            return [_last_write(action, self._names[Variable.LOG])]
-        if verdict.breaks(ON_A_MAJORITY, OWN_TERM, COMMIT_AFTER_CHECK):
-            return [self._commit(action)]
         if verdict.breaks(SAME_COMMAND):
             return [self._write_of_the_entry(action), self._commit(action)]
         if verdict.breaks(IN_ORDER):  # the applying thread decides the order itself
             return [action, self.overtaking_snapshot(action), _loose_hand_over(action), self._commit(action)]
-        if verdict.breaks(SNAPSHOT_STATE, SNAPSHOT_AHEAD):
+        variable = self._run.topic.variable
+        if variable is Variable.COMMIT:
+            return [self._commit(action)]
+        if variable is Variable.SNAPSHOT:
             return self._of_a_snapshot(action)
-        return []
+        return [_last_write(action, self._names[variable])] if variable else []
 
     def overtaking_snapshot(self, action: Step | None) -> Step | None:
         """If another thread gave the service a snapshot right before the entry of `action`, returns its step."""

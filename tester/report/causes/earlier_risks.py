@@ -12,7 +12,7 @@ from collections.abc import Iterable
 
 from labrpc.analysis.recording.host import Recorder
 from labrpc.base.host_names import is_clerk
-from labrpc.base.verdict import RULES, Verdict
+from labrpc.base.verdict import Verdict
 from tester.judge.answers import NEWER_TERM
 from tester.judge.commitment import COMMIT_AFTER_CHECK, ON_A_MAJORITY, OWN_TERM
 from tester.judge.elections import MAJORITY, ONE_VOTE
@@ -20,10 +20,10 @@ from tester.judge.following import CONSISTENCY_CHECK, KEEPS_ACKNOWLEDGED, KEEPS_
 from tester.judge.linearizability import LINEARIZABLE
 from tester.judge.recoverable import RECOVERABLE
 from tester.judge.saved_first import ENTRIES_SAVED, OWN_VOTE_SAVED, TERM_SAVED, VOTE_SAVED
-from tester.judge.trace.run_elements import RunTrace
 from tester.judge.up_to_date import UP_TO_DATE
+from tester.report.case import Case
 from tester.report.causes.find_causes import Causes, find_causes
-from tester.report.clues.rule_groups import DIVERGED, FALSE_LEADER, STALLED
+from tester.report.topics import DIVERGED, FALSE_LEADER, STALLED, topic_of
 
 __all__ = ["related_risk", "with_code_of"]
 
@@ -46,18 +46,19 @@ def _can_lead_to(risk: Verdict, verdict: Verdict) -> bool:
     if risk.breaks(*_OF_VOTES, RECOVERABLE):
         return verdict.breaks(*_OF_VOTES, *FALSE_LEADER)
     # The other risks are those of the services.
-    rule = RULES.get(verdict.rule)
-    return rule is not None and rule.kind == "safety" and not rule.part.startswith("2")
+    topic = topic_of(verdict)
+    return topic.is_safety and not topic.is_of_raft
 
 
-def with_code_of(risk: Verdict, verdict: Verdict, causes: Causes, trace: RunTrace, recorder: Recorder) -> Causes:
-    """Returns the `causes` of `verdict`, with the first calls behind `risk`.
+def with_code_of(risk: Verdict, case: Case, causes: Causes, recorder: Recorder) -> Causes:
+    """Returns the `causes` of `case`, with the first calls behind `risk`.
 
     They come first if both verdicts are about the same entry or election, and otherwise last.
     """
     if risk.blamed_event < min(recorder.recording.origins, default=0):  # only the end of a long run is recorded
         return causes
-    earlier = find_causes(trace, risk, (), recorder)
+    verdict = case.verdict
+    earlier = find_causes(Case(case.trace, risk), (), recorder)
     blamed_sites = {link.site for link in causes.brief_chain if is_clerk(link.host) and link.host in verdict.hosts}
     if any(link.site in blamed_sites for link in earlier.brief_chain[:1]):
         return causes  # the report shows this function of the clerk already, where it has done harm

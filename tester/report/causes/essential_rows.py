@@ -10,7 +10,7 @@ from __future__ import annotations
 import ast
 from collections.abc import Collection
 
-from labrpc.base.verdict import RULES, Verdict
+from labrpc.base.verdict import Verdict
 from labrpc.hosts.code.recorded_values import DECISION
 from tester.judge.recoverable import OF_SAVES
 from tester.judge.trace.run_elements import RunTrace
@@ -18,6 +18,7 @@ from tester.report.causes.code_facts import Code, CodeFacts, uses_of
 from tester.report.causes.shown_calls import Call
 from tester.report.causes.steps import Frame, Step
 from tester.report.causes.writers import is_routine_write, sets_a_timer
+from tester.report.topics import topic_of
 
 __all__ = ["EssentialRows"]
 
@@ -48,7 +49,7 @@ class EssentialRows:
         self._source, self._reached, self._required = source, reached, required
         self._named = {code for site in named for code in source.at.get(site, ())}
         # A wait can explain a missed deadline, or a failure at a line of code, such as a thread that has died.
-        self._keeps_waits = verdict.rule not in RULES or RULES[verdict.rule].kind != "safety" or bool(verdict.place)
+        self._keeps_waits = not topic_of(verdict).is_safety or bool(verdict.place)
         has_restarts = any(note.kind == "boot" and note.value > 1 for note in trace.notes)
         blames_a_save = any(note.kind == "save" and note.order == verdict.blamed_event for note in trace.notes)
         self._is_about_saves = blames_a_save or verdict.breaks(*OF_SAVES)

@@ -5,10 +5,10 @@ from __future__ import annotations
 from typing import NamedTuple, assert_never
 
 from labrpc.base.host_names import group_of, host_title, is_clerk
-from labrpc.base.verdict import RULES, Verdict
 from tester.base.text import seconds
 from tester.judge.trace.faults import Blocks, Detail, Fault
 from tester.judge.trace.run_elements import Band, Call, RunTrace
+from tester.report.case import Case
 
 __all__ = ["obstacle"]
 
@@ -33,13 +33,14 @@ class _Block(NamedTuple):
     text: str
 
 
-def obstacle(trace: RunTrace, verdict: Verdict) -> str:
+def obstacle(case: Case) -> str:
     """Says which fault cuts off the server that a call is waiting for. Returns "" if there is no such fault.
 
     Only a verdict about progress can have an obstacle. Only the calls that it names count, and those of its hosts.
     """
-    if verdict.rule not in RULES or RULES[verdict.rule].kind != "progress":
+    if not case.topic.is_progress:
         return ""
+    trace, verdict = case.trace, case.verdict
     faults = _Faults(trace)
     for call in trace.calls:
         is_named = call.host in verdict.hosts or call.order in verdict.events

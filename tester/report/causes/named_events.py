@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from labrpc.base.host_names import is_clerk
-from labrpc.base.verdict import ASSERTION, RULES, Verdict
+from labrpc.base.verdict import ASSERTION, Verdict
 from tester.clusters.clerks import RIGHT_RESULT
 from tester.judge.clerk_rules import JUSTIFIED_MAYBE
 from tester.judge.linearizability import LINEARIZABLE
@@ -14,29 +14,21 @@ from tester.judge.progress import APPLIED_IN_TIME
 from tester.judge.trace.faults import PAUSE
 from tester.judge.trace.packet_text import packet_of
 from tester.judge.trace.payload_decoding import err_of
-from tester.judge.trace.run_elements import RAFT, Call, Message, RoleSpan, RunTrace
+from tester.judge.trace.run_elements import Call, Message, RoleSpan, RunTrace
 from tester.judge.trace.socket_exchanges import answers_of_a_session
-from tester.report.clues.rule_groups import is_about_rafts_safety
+from tester.report.topics import topic_of
 
 __all__ = [
     "answerers",
     "blamed_session",
     "changes_of_leader",
     "deciding_reply",
-    "is_above_raft",
     "last_interruption",
     "named_events",
     "span_of",
 ]
 
 _MOST_PACKETS = 3
-
-
-def is_above_raft(trace: RunTrace, verdict: Verdict) -> bool:
-    """Whether the failure lies in a service, and not in a Raft that the service may run on."""
-    if is_about_rafts_safety(verdict):
-        return False
-    return bool(trace.services - {RAFT}) or any(call.name == "submit" for call in trace.calls)
 
 
 def named_events(trace: RunTrace, verdict: Verdict) -> Iterator[int]:
@@ -76,8 +68,7 @@ def span_of(trace: RunTrace, verdict: Verdict) -> range:
     They end with the blamed event. If two events of one server contradict each other, such as two votes, they begin
     with the earlier one.
     """
-    rule = RULES.get(verdict.rule)
-    is_between = rule is not None and rule.is_local and len(verdict.events) > 1
+    is_between = topic_of(verdict).is_local and len(verdict.events) > 1
     return range(min(verdict.events) if is_between else 0, (verdict.blamed_event or trace.events) + 1)
 
 

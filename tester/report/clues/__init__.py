@@ -1,6 +1,6 @@
 """Searches a failed run for wrong behaviour that may explain the verdict.
 
-    RunTrace, Verdict --JudgedRun--> the finders that explain its rule --> Clues --Relevance--> first of each --> report
+    Case --> the finders that explain its rule --> Clues --Relevance--> first of each --> report
 
 A verdict says which rule was broken. A clue adds facts from the journal, and may cite a rule of the paper. A clue never
 names a cause or asks a question, because different mistakes can produce the same events. For example, a message that

@@ -13,8 +13,9 @@ from tester.judge.clerk_rules import CERTAIN_VERSION, JUSTIFIED_MAYBE, TOLD_RESU
 from tester.judge.trace.clerk_run import ClerkRequest
 from tester.judge.trace.payload_decoding import err_of, member_name
 from tester.judge.trace.run_elements import Call, Message
-from tester.report.clues.clue import Clue, JudgedRun, explains
-from tester.report.clues.rule_groups import RIGHT_RESULT, UNSPECIFIED, WRONG_RESULT
+from tester.report.case import Case
+from tester.report.clues.clue import Clue, explains
+from tester.report.topics import RIGHT_RESULT, UNSPECIFIED, WRONG_RESULT
 
 __all__ = [
     "answered_from_own_state",
@@ -27,7 +28,7 @@ _AT_ONCE_NS = 1_000_000
 
 
 @explains(*WRONG_RESULT, *UNSPECIFIED)
-def answered_from_own_state(run: JudgedRun) -> Iterator[Clue]:
+def answered_from_own_state(run: Case) -> Iterator[Clue]:
     """Finds a server that answered the faulty operation on its own: it applied nothing between request and reply."""
     if not run.applied:
         return
@@ -50,7 +51,7 @@ def answered_from_own_state(run: JudgedRun) -> Iterator[Clue]:
             )
 
 
-def _is_of_the_verdict(run: JudgedRun, request: Message) -> bool:
+def _is_of_the_verdict(run: Case, request: Message) -> bool:
     """Whether `request` belongs to the faulty operation, as far as the verdict's facts describe that operation."""
     kind = run.facts.get("call")
     if kind in ("get", "put") and (request.source, request.method) != (run.host, f"KV.{kind}"):
@@ -61,7 +62,7 @@ def _is_of_the_verdict(run: JudgedRun, request: Message) -> bool:
 
 
 @explains(CERTAIN_VERSION, TOLD_RESULT, *WRONG_RESULT)
-def refusal_forgotten(run: JudgedRun) -> Iterator[Clue]:
+def refusal_forgotten(run: Case) -> Iterator[Clue]:
     """Finds out whether the verdict's put returned VERSION, though an earlier attempt may have taken effect."""
     if not run.facts.get("is_refused"):  # a store that remembers requests may know that the attempt had no effect
         return
@@ -72,7 +73,7 @@ def refusal_forgotten(run: JudgedRun) -> Iterator[Clue]:
             yield from _uncertain_attempt(run, call, list(run.clerks.during(call)))
 
 
-def _uncertain_attempt(run: JudgedRun, put: Call, attempts: list[ClerkRequest]) -> Iterator[Clue]:
+def _uncertain_attempt(run: Case, put: Call, attempts: list[ClerkRequest]) -> Iterator[Clue]:
     """Describes the likeliest of the `attempts` of `put` to have taken effect unnoticed, except for the last one."""
     # A server that answers WRONG_LEADER may have appended the command before it lost its leadership.
     suspects = [attempt for attempt in attempts[:-1] if attempt.error in ("", "OK", "WRONG_LEADER")]
@@ -100,7 +101,7 @@ def _uncertain_attempt(run: JudgedRun, put: Call, attempts: list[ClerkRequest]) 
     )
 
 
-def _handling_time(run: JudgedRun, request: Message) -> int:
+def _handling_time(run: Case, request: Message) -> int:
     """Returns for how many ns a server left `request` unanswered. One that appends nothing usually refuses at once."""
     if not request.arrivals:
         return -1
@@ -109,7 +110,7 @@ def _handling_time(run: JudgedRun, request: Message) -> int:
 
 
 @explains(RIGHT_RESULT, JUSTIFIED_MAYBE)
-def refused_what_it_did(run: JudgedRun) -> Iterator[Clue]:
+def refused_what_it_did(run: Case) -> Iterator[Clue]:
     """Finds a server that answered WRONG_LEADER, though it applied a command meanwhile and went on as leader."""
     if run.facts.get("sent_again_after") != "WRONG_LEADER":
         return
@@ -137,7 +138,7 @@ def refused_what_it_did(run: JudgedRun) -> Iterator[Clue]:
 
 
 @explains(CERTAIN_VERSION, JUSTIFIED_MAYBE, *WRONG_RESULT)
-def asked_all_at_once(run: JudgedRun) -> Iterator[Clue]:
+def asked_all_at_once(run: Case) -> Iterator[Clue]:
     for exchanges in run.clerks.exchanges.values():
         for one, other in pairwise(exchanges):
             same = one.is_put and one.asked == other.asked and one.request.target != other.request.target

@@ -19,9 +19,10 @@ from tester.judge.following import FOLLOWS, KEEPS_ACKNOWLEDGED, TELLS_ITS_TERM
 from tester.judge.graded_rules import DISTINCT_RESULTS, OWN_RESULT, RIGHT_COUNT, STEADY_TERM
 from tester.judge.recoverable import RECOVERABLE
 from tester.judge.saved_first import OWN_VOTE_SAVED, TERM_SAVED, VOTE_SAVED
-from tester.report.clues.clue import Clue, JudgedRun
+from tester.report.case import Case
+from tester.report.clues.clue import Clue
 from tester.report.clues.relevance import Relevance
-from tester.report.clues.rule_groups import DIVERGED, FALSE_LEADER, NO_LEADER, STALLED, UNSPECIFIED, WRONG_RESULT
+from tester.report.topics import DIVERGED, FALSE_LEADER, NO_LEADER, STALLED, UNSPECIFIED, WRONG_RESULT
 
 __all__ = ["Breach", "breach_clues", "can_explain"]
 
@@ -65,7 +66,7 @@ class Breach(Clue):
     warning: str = ""
 
 
-def breach_clues(run: JudgedRun, journal: Iterable[Event], warned: Iterable[Verdict]) -> list[Clue]:
+def breach_clues(run: Case, journal: Iterable[Event], warned: Iterable[Verdict]) -> list[Clue]:
     """Returns the latest breach in `journal` that is relevant to the verdict, if any. The others remain warnings.
 
     A breach on the verdict's own server is preferred to one on that server's leader.
@@ -83,7 +84,7 @@ def breach_clues(run: JudgedRun, journal: Iterable[Event], warned: Iterable[Verd
     return list(islice(filter(Relevance(run).admits, reversed(breaches)), 1))
 
 
-def _start_of_the_term(run: JudgedRun) -> int:
+def _start_of_the_term(run: Case) -> int:
     """If the verdict is about the votes or the leader of one term, returns the event of that term's first message."""
     messages = run.trace.messages.values() if run.term and run.breaks((ONE_VOTE, VOTE_STAYS, *FALSE_LEADER)) else ()
     return next((message.order for message in messages if message.sender_term >= run.term), 0)

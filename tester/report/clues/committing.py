@@ -13,9 +13,10 @@ from tester.judge.graded_rules import FEW_RPCS
 from tester.judge.log_matching import ONE_ENTRY
 from tester.judge.trace.raft_exchanges import Append
 from tester.judge.trace.run_elements import Message
-from tester.report.clues.clue import Clue, JudgedRun, explains
+from tester.report.case import Case
+from tester.report.clues.clue import Clue, explains
 from tester.report.clues.replies import Acknowledgement, acknowledgements
-from tester.report.clues.rule_groups import STALLED, UNSPECIFIED
+from tester.report.topics import STALLED, UNSPECIFIED
 
 __all__ = [
     "committed_too_early",
@@ -29,7 +30,7 @@ _OFTEN = 5
 
 
 @explains(ON_A_MAJORITY)
-def committed_too_early(run: JudgedRun) -> Iterator[Clue]:
+def committed_too_early(run: Case) -> Iterator[Clue]:
     """If a leader committed an entry without a majority, describes whether it sent it, and who acknowledged it."""
     if "acknowledged" not in run.facts:
         return
@@ -48,7 +49,7 @@ def committed_too_early(run: JudgedRun) -> Iterator[Clue]:
         yield _how_far_it_got(run, appends)
 
 
-def _still_leads(run: JudgedRun, last_append: Message) -> bool:
+def _still_leads(run: Case, last_append: Message) -> bool:
     """Whether a leader sent `last_append` just before the end of the run, and has not stopped or restarted since."""
     incarnation = run.incarnation_at(last_append.source, run.trace.events)
     if incarnation is None or last_append.order < incarnation.order:
@@ -56,7 +57,7 @@ def _still_leads(run: JudgedRun, last_append: Message) -> bool:
     return run.trace.end - last_append.sent <= _LATE_NS
 
 
-def _how_far_it_got(run: JudgedRun, appends: list[Append]) -> Clue:
+def _how_far_it_got(run: Case, appends: list[Append]) -> Clue:
     """Says how far the verdict's entry got with the leader's `appends`: not sent, not answered, or to a minority."""
     server, index = run.host, run.index
     term = appends[0].term
@@ -85,7 +86,7 @@ def _how_far_it_got(run: JudgedRun, appends: list[Append]) -> Clue:
 
 
 @explains(*STALLED)
-def majority_without_effect(run: JudgedRun) -> Iterator[Clue]:
+def majority_without_effect(run: Case) -> Iterator[Clue]:
     """Finds a leader that does not commit an entry of its term, though a majority has acknowledged it."""
     for (leader, term), appends in run.appends_by_leader.items():
         announced = max(append.commit for append in appends)
@@ -111,7 +112,7 @@ class _Majority(NamedTuple):
     deciding: Acknowledgement
 
 
-def _majorities(run: JudgedRun, appends: list[Append]) -> Iterator[_Majority]:
+def _majorities(run: Case, appends: list[Append]) -> Iterator[_Majority]:
     """Yields each advance of the commit index that the replies to one leader's `appends` allow (Fig. 2, Leaders)."""
     # §5.4.2: a leader counts replicas only for the entries of its own term.
     next_to_commit = _first_own_index(appends)
@@ -133,7 +134,7 @@ def _first_own_index(appends: list[Append]) -> int:
 
 
 @explains(*STALLED)
-def never_sent(run: JudgedRun) -> Iterator[Clue]:
+def never_sent(run: Case) -> Iterator[Clue]:
     """Finds a leader that accepted a command but never sent its entry to anybody."""
     for call, index, term in run.starts:
         appends = run.appends_by_leader.get((call.host, term), [])
@@ -160,7 +161,7 @@ def _chances_to_send(appends: list[Append], index: int, since: int) -> list[Appe
 
 
 @explains(NEW_INDEX, ONE_ENTRY, FEW_RPCS, THREADS_SURVIVE, *UNSPECIFIED)
-def entries_nobody_started(run: JudgedRun) -> Iterator[Clue]:
+def entries_nobody_started(run: Case) -> Iterator[Clue]:
     """Finds a leader that appended entries for which the test did not call `start`."""
     if not run.trace.is_whole or not run.starts:  # the trace does not show all calls of `start`
         return

@@ -8,7 +8,8 @@ from typing import NamedTuple
 from tester.base.text import seconds
 from tester.judge.saved_first import ENTRIES_SAVED, OWN_VOTE_SAVED, VOTE_SAVED
 from tester.judge.trace.run_elements import Message, Note
-from tester.report.clues.clue import Clue, JudgedRun, explains
+from tester.report.case import Case
+from tester.report.clues.clue import Clue, explains
 
 __all__ = ["saved_before_the_answer"]
 
@@ -22,7 +23,7 @@ class _Start(NamedTuple):
 
 
 @explains(VOTE_SAVED, OWN_VOTE_SAVED, ENTRIES_SAVED)
-def saved_before_the_answer(run: JudgedRun) -> Iterator[Clue]:
+def saved_before_the_answer(run: Case) -> Iterator[Clue]:
     """Finds that the verdict's server completed no save between receiving a request and answering it.
 
     If the verdict is about a leader's unsaved vote for itself, there is no such request. The period then runs from the
@@ -49,14 +50,14 @@ def saved_before_the_answer(run: JudgedRun) -> Iterator[Clue]:
     # may have made that save before the handler changed the state, so that the change is not in it.
 
 
-def _arrival_of_the_request(run: JudgedRun, answer: Message) -> _Start | None:
+def _arrival_of_the_request(run: Case, answer: Message) -> _Start | None:
     request = run.trace.messages.get(answer.reply_to)
     if request is None or not request.arrivals:
         return None
     return _Start("the request", request.arrival_orders[0], request.arrivals[0])
 
 
-def _before_the_election(run: JudgedRun, sent: list[Message]) -> _Start | None:
+def _before_the_election(run: Case, sent: list[Message]) -> _Start | None:
     """If `sent` ends with the server's first heartbeat, returns the server's last event before that election."""
     appends = run.appends_by_leader.get((run.host, run.term))
     if not appends or appends[0].message is not sent[-1]:
@@ -70,5 +71,5 @@ def _before_the_election(run: JudgedRun, sent: list[Message]) -> _Start | None:
     return _Start("its start", incarnation.order, incarnation.start)
 
 
-def _notes_between(run: JudgedRun, kind: str, after: int, before: int) -> list[Note]:
+def _notes_between(run: Case, kind: str, after: int, before: int) -> list[Note]:
     return [note for note in run.notes(run.host, kind) if after < note.order < before]

@@ -9,7 +9,8 @@ from tester.base.text import seconds
 from tester.judge.trace.raft_exchanges import INSTALL, METHODS, term_of
 from tester.judge.trace.raft_run import RaftRun
 from tester.judge.trace.run_elements import RAFT
-from tester.report.clues.clue import Clue, JudgedRun, explains
+from tester.report.case import Case
+from tester.report.clues.clue import Clue, explains
 
 __all__ = ["before_the_death"]
 
@@ -18,7 +19,7 @@ _LATE_NS = 100_000_000
 
 
 @explains(THREADS_SURVIVE)
-def before_the_death(run: JudgedRun) -> Iterator[Clue]:
+def before_the_death(run: Case) -> Iterator[Clue]:
     """Finds an unusual event just before the thread died: a late or stale message, a snapshot, or a restart."""
     server, thread = run.host, str(run.facts.get("thread"))
     if server not in run.servers:

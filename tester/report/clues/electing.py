@@ -15,8 +15,9 @@ from tester.judge.progress import APPLIED_IN_TIME
 from tester.judge.trace.raft_exchanges import INSTALL, Append, Vote
 from tester.judge.trace.raft_run import Incarnation, MessageArrival
 from tester.judge.trace.run_elements import Message
-from tester.report.clues.clue import Clue, JudgedRun, explains
-from tester.report.clues.rule_groups import NO_LEADER, RIGHT_RESULT, STALLED
+from tester.report.case import Case
+from tester.report.clues.clue import Clue, explains
+from tester.report.topics import NO_LEADER, RIGHT_RESULT, STALLED
 
 __all__ = [
     "gave_up_leading",
@@ -50,7 +51,7 @@ class _Victory(NamedTuple):
 
 
 @explains(STEADY_TERM, *NO_LEADER, *STALLED)
-def late_first_heartbeat(run: JudgedRun) -> Iterator[Clue]:
+def late_first_heartbeat(run: Case) -> Iterator[Clue]:
     """Finds a server that won an election, but did not send a heartbeat at once."""
     victories = list(_victories(run))
     late = [victory for victory in victories if _silent_until(run, victory) - victory.at > _LATE_NS]
@@ -71,7 +72,7 @@ def late_first_heartbeat(run: JudgedRun) -> Iterator[Clue]:
         )
 
 
-def _victories(run: JudgedRun) -> Iterator[_Victory]:
+def _victories(run: Case) -> Iterator[_Victory]:
     needed = run.majority - 1  # a candidate votes for itself
     for (server, term), by_voter in _prompt_votes(run).items():
         if len(by_voter) < needed:
@@ -81,7 +82,7 @@ def _victories(run: JudgedRun) -> Iterator[_Victory]:
         yield _Victory(server, term, deciding.at, deciding.order, appends[0].message if appends else None)
 
 
-def _prompt_votes(run: JudgedRun) -> dict[tuple[str, int], dict[str, MessageArrival]]:
+def _prompt_votes(run: Case) -> dict[tuple[str, int], dict[str, MessageArrival]]:
     """Maps (candidate, term) to each voter's first vote that came in that term, and soon enough to be counted."""
     votes: dict[tuple[str, int], dict[str, MessageArrival]] = defaultdict(dict)
     for vote in run.votes:
@@ -94,7 +95,7 @@ def _prompt_votes(run: JudgedRun) -> dict[tuple[str, int], dict[str, MessageArri
     return votes
 
 
-def _silent_until(run: JudgedRun, victory: _Victory) -> int:
+def _silent_until(run: Case, victory: _Victory) -> int:
     """Returns the time at which the winner sent its first heartbeat, stopped, or left its term, whichever was first."""
     incarnation = run.incarnation_at(victory.server, victory.order)
     return min(
@@ -105,7 +106,7 @@ def _silent_until(run: JudgedRun, victory: _Victory) -> int:
 
 
 @explains(*NO_LEADER, *STALLED, of_an_election=True)
-def not_asked(run: JudgedRun) -> Iterator[Clue]:
+def not_asked(run: Case) -> Iterator[Clue]:
     """Finds a candidate that does not ask every peer for a vote."""
     missed: dict[tuple[str, str], list[_Election]] = defaultdict(list)
     for election in _lasting_elections(run):
@@ -125,7 +126,7 @@ class _Election(NamedTuple):
     asked: set[str]
 
 
-def _lasting_elections(run: JudgedRun) -> Iterator[_Election]:
+def _lasting_elections(run: Case) -> Iterator[_Election]:
     """Yields the elections in which the candidate had both the time and the need to ask every peer."""
     requests: dict[tuple[str, int], list[Vote]] = defaultdict(list)
     for vote in run.votes:
@@ -138,7 +139,7 @@ def _lasting_elections(run: JudgedRun) -> Iterator[_Election]:
             yield _Election(first, {vote.message.target for vote in votes})
 
 
-def _elections_without(run: JudgedRun, server: str, peer: str, elections: list[_Election]) -> Clue:
+def _elections_without(run: Case, server: str, peer: str, elections: list[_Election]) -> Clue:
     """Describes the `elections` in which the candidate `server` did not ask `peer`."""
     last = elections[-1].first
     asked = f"server {server} asked for votes in {len(elections)} terms"
@@ -158,7 +159,7 @@ def _elections_without(run: JudgedRun, server: str, peer: str, elections: list[_
 
 
 @explains(*NO_LEADER, *STALLED, of_an_election=True)
-def silent_candidates(run: JudgedRun) -> Iterator[Clue]:
+def silent_candidates(run: Case) -> Iterator[Clue]:
     """Finds a server that keeps saving its state but sends no requests."""
     if run.facts.get("overdue"):
         for server in run.verdict.hosts:
@@ -166,7 +167,7 @@ def silent_candidates(run: JudgedRun) -> Iterator[Clue]:
             yield from _saves_in_silence(run, server, requests[-1] if requests else None)
 
 
-def _saves_in_silence(run: JudgedRun, server: str, last_request: Message | None) -> Iterator[Clue]:
+def _saves_in_silence(run: Case, server: str, last_request: Message | None) -> Iterator[Clue]:
     silent_since = last_request.order if last_request else -1
     if any(arrival.order > silent_since for arrival in run.arrivals_at(server)):
         return  # a message, and not an election of its own, may have made it save
@@ -187,7 +188,7 @@ def _saves_in_silence(run: JudgedRun, server: str, last_request: Message | None)
 
 
 @explains(TIMER_RESET)
-def heard_only_snapshots(run: JudgedRun) -> Iterator[Clue]:
+def heard_only_snapshots(run: Case) -> Iterator[Clue]:
     """Finds a server that started an election too soon, after it had received only snapshots from its leader."""
     server = run.host
     leader = run.facts.get("leader")
@@ -203,7 +204,7 @@ def heard_only_snapshots(run: JudgedRun) -> Iterator[Clue]:
 
 
 @explains(*NO_LEADER, *STALLED, of_an_election=True)
-def refused_without_reason(run: JudgedRun) -> Iterator[Clue]:
+def refused_without_reason(run: Case) -> Iterator[Clue]:
     """Finds a server that refused a vote without reason.
 
     It had not voted in that term, and the candidate's log was at least as up to date as its own.
@@ -227,7 +228,7 @@ def refused_without_reason(run: JudgedRun) -> Iterator[Clue]:
         )
 
 
-def _may_have_a_newer_log(run: JudgedRun, vote: Vote, refusal: Message) -> bool:
+def _may_have_a_newer_log(run: Case, vote: Vote, refusal: Message) -> bool:
     """Whether the sender of `refusal` may have had a more up-to-date log than `vote` offered (§5.4.1)."""
     voter = refusal.source
     has_led = any(leader == voter for leader, _ in run.appends_by_leader)
@@ -239,7 +240,7 @@ def _may_have_a_newer_log(run: JudgedRun, vote: Vote, refusal: Message) -> bool:
     return (vote.last_term, vote.last_index) < max(ends, default=(0, 0))
 
 
-def _latest_vote(run: JudgedRun, refusal: Message) -> str:
+def _latest_vote(run: Case, refusal: Message) -> str:
     """Returns a clause on the last vote that the sender of `refusal` had granted before, or "" if there is none."""
     granted = [vote for vote in run.votes if vote.granted and vote.message.target == refusal.source]
     earlier = [vote for vote in granted if vote.reply is not None and vote.reply.order < refusal.order]
@@ -249,7 +250,7 @@ def _latest_vote(run: JudgedRun, refusal: Message) -> str:
 
 
 @explains(*NO_LEADER, *STALLED)
-def ignored_candidates(run: JudgedRun) -> Iterator[Clue]:
+def ignored_candidates(run: Case) -> Iterator[Clue]:
     """Finds a server that keeps ignoring the newer terms of candidates, though it has long been without a leader."""
     for server in run.servers:
         votes = _answered_without_a_leader(run, server)
@@ -268,7 +269,7 @@ def ignored_candidates(run: JudgedRun) -> Iterator[Clue]:
             )
 
 
-def _answered_without_a_leader(run: JudgedRun, server: str) -> list[Vote]:
+def _answered_without_a_leader(run: Case, server: str) -> list[Vote]:
     """Returns the requests for votes that `server` answered long after it had last led, or heard from a leader.
 
     Before that time, a server may ignore candidates (§6).
@@ -290,7 +291,7 @@ def _has_ignored(vote: Vote, later: Vote) -> bool:
 
 
 @explains(*NO_LEADER, *STALLED, of_an_election=True)
-def simultaneous_elections(run: JudgedRun) -> Iterator[Clue]:
+def simultaneous_elections(run: Case) -> Iterator[Clue]:
     """Finds that in most terms several servers started their elections at almost the same time."""
     began: dict[int, dict[str, Vote]] = defaultdict(dict)
     for vote in run.votes:
@@ -313,7 +314,7 @@ def simultaneous_elections(run: JudgedRun) -> Iterator[Clue]:
 
 
 @explains(STEADY_TERM, *NO_LEADER, *STALLED)
-def gave_up_leading(run: JudgedRun) -> Iterator[Clue]:
+def gave_up_leading(run: Case) -> Iterator[Clue]:
     """Finds a leader that stopped leading, though a majority answered it and it had heard of no newer term."""
     arrivals = {server: run.arrivals_at(server) for server in {server for server, _ in run.appends_by_leader}}
     given_up = [
@@ -334,7 +335,7 @@ def gave_up_leading(run: JudgedRun) -> Iterator[Clue]:
         )
 
 
-def _gave_up(run: JudgedRun, appends: list[Append], arrivals: list[MessageArrival]) -> bool:
+def _gave_up(run: Case, appends: list[Append], arrivals: list[MessageArrival]) -> bool:
     """Whether a leader fell silent without reason after `appends`, which are all that it sent in one term."""
     last = appends[-1].message
     answering = {
@@ -346,7 +347,7 @@ def _gave_up(run: JudgedRun, appends: list[Append], arrivals: list[MessageArriva
     return has_a_majority and _end_of_duty(run, appends[-1], arrivals) - last.sent > 2 * _LATE_NS
 
 
-def _end_of_duty(run: JudgedRun, last: Append, arrivals: list[MessageArrival]) -> int:
+def _end_of_duty(run: Case, last: Append, arrivals: list[MessageArrival]) -> int:
     """Returns the time at which the sender of `last` heard of a newer term, stopped, or became a candidate again."""
     server = last.message.source
     incarnation = run.incarnation_at(server, last.message.order)
@@ -357,7 +358,7 @@ def _end_of_duty(run: JudgedRun, last: Append, arrivals: list[MessageArrival]) -
 
 
 @explains(QUIET_RESTART)
-def silent_after_a_restart(run: JudgedRun) -> Iterator[Clue]:
+def silent_after_a_restart(run: Case) -> Iterator[Clue]:
     """Finds a restarted follower that started an election before its leader had sent it anything."""
     for incarnation in run.incarnations:
         if incarnation.number == 1 or (candidacy := _first_candidacy(run, incarnation)) is None:
@@ -375,13 +376,13 @@ def silent_after_a_restart(run: JudgedRun) -> Iterator[Clue]:
             )
 
 
-def _first_candidacy(run: JudgedRun, incarnation: Incarnation) -> Message | None:
+def _first_candidacy(run: Case, incarnation: Incarnation) -> Message | None:
     requests = (vote.message for vote in run.votes_asked_by(incarnation.server))
     return next((request for request in requests if incarnation.order < request.order < incarnation.end_order), None)
 
 
 @explains(STEADY_TERM, RIGHT_RESULT, JUSTIFIED_MAYBE)
-def pause_between_heartbeats(run: JudgedRun) -> Iterator[Clue]:
+def pause_between_heartbeats(run: Case) -> Iterator[Clue]:
     """Finds a follower that started an election because its leader had paused, in a run without faults."""
     if not run.verdict.breaks(STEADY_TERM) and not run.facts.get("nothing_failed"):
         return
@@ -393,7 +394,7 @@ def pause_between_heartbeats(run: JudgedRun) -> Iterator[Clue]:
             yield from _pause_before(vote.message, appends)
 
 
-def _appends_of_previous_leader(run: JudgedRun, candidate: str, term: int) -> list[Message]:
+def _appends_of_previous_leader(run: Case, candidate: str, term: int) -> list[Message]:
     """Returns what the newest leader before `term` sent. Returns [] if there was none, or if it was `candidate`."""
     earlier_terms = [led for _, led in run.appends_by_leader if led < term]
     if not earlier_terms:

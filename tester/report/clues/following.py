@@ -7,13 +7,14 @@ from collections.abc import Iterator
 from tester.base.text import seconds, short_repr
 from tester.judge.applied_commands import IN_ORDER, SAME_COMMAND
 from tester.judge.trace.run_elements import Message
-from tester.report.clues.clue import Clue, JudgedRun, explains
+from tester.report.case import Case
+from tester.report.clues.clue import Clue, explains
 
 __all__ = ["command_moved", "snapshot_out_of_order"]
 
 
 @explains(IN_ORDER)
-def snapshot_out_of_order(run: JudgedRun) -> Iterator[Clue]:
+def snapshot_out_of_order(run: Case) -> Iterator[Clue]:
     """If a server skipped indices, finds a snapshot from the leader that covers them but never reached the service."""
     server, index, expected = run.host, run.index, int(run.facts["expected"] or 0)
     incarnation = run.incarnation_at(server, run.trace.events)
@@ -30,7 +31,7 @@ def snapshot_out_of_order(run: JudgedRun) -> Iterator[Clue]:
 
 
 @explains(SAME_COMMAND)
-def command_moved(run: JudgedRun) -> Iterator[Clue]:
+def command_moved(run: Case) -> Iterator[Clue]:
     """Finds a command that the leader sent for one index, and that a server applied at another."""
     server, command, index = run.host, run.facts["command"], run.index
     places: dict[int, Message] = {}

@@ -16,9 +16,10 @@ from tester.judge.graded_rules import FEW_RPCS, RIGHT_COUNT, STEADY_TERM
 from tester.judge.trace.raft_exchanges import Append
 from tester.judge.trace.raft_run import Incarnation
 from tester.judge.trace.run_elements import Message
-from tester.report.clues.clue import Clue, JudgedRun, explains
+from tester.report.case import Case
+from tester.report.clues.clue import Clue, explains
 from tester.report.clues.replies import acknowledgements, is_refused
-from tester.report.clues.rule_groups import DIVERGED, NO_LEADER, STALLED, UNSPECIFIED, WRONG_RESULT
+from tester.report.topics import DIVERGED, NO_LEADER, STALLED, UNSPECIFIED, WRONG_RESULT
 
 __all__ = [
     "acknowledged_sent_again",
@@ -37,7 +38,7 @@ _LONG_NS = 1_000_000_000
 
 
 @explains(STEADY_TERM, *NO_LEADER, *STALLED)
-def never_sent_to(run: JudgedRun) -> Iterator[Clue]:
+def never_sent_to(run: Case) -> Iterator[Clue]:
     """Finds a server that sends requests to some peers, but never to one other peer."""
     for incarnation in run.incarnations:
         if incarnation.end - incarnation.start < _LONG_NS:
@@ -57,13 +58,13 @@ def never_sent_to(run: JudgedRun) -> Iterator[Clue]:
                 )
 
 
-def _requests_of(run: JudgedRun, incarnation: Incarnation) -> list[Message]:
+def _requests_of(run: Case, incarnation: Incarnation) -> list[Message]:
     requests = (message for message in run.sent_by(incarnation.server) if not message.reply_to)
     return [request for request in requests if incarnation.order <= request.order <= incarnation.end_order]
 
 
 @explains(SNAPSHOT_STATE)
-def other_snapshot_than_saved(run: JudgedRun) -> Iterator[Clue]:
+def other_snapshot_than_saved(run: Case) -> Iterator[Clue]:
     """Finds a leader that sent a snapshot other than the last one it saved. Only the sizes are compared."""
     if (sent := _snapshot_of_the_verdict(run)) is None:
         return
@@ -80,14 +81,14 @@ def other_snapshot_than_saved(run: JudgedRun) -> Iterator[Clue]:
         )
 
 
-def _snapshot_of_the_verdict(run: JudgedRun) -> Append | None:
+def _snapshot_of_the_verdict(run: Case) -> Append | None:
     """Returns the last snapshot that reached the verdict's server. If the verdict names an index, it must match."""
     arrived = [append for append in run.appends_to(run.host) if append.is_snapshot and append.message.arrivals]
     return next((snapshot for snapshot in reversed(arrived) if run.index in (0, snapshot.last)), None)
 
 
 @explains(FEW_RPCS, *STALLED)
-def snapshot_sent_again(run: JudgedRun) -> Iterator[Clue]:
+def snapshot_sent_again(run: Case) -> Iterator[Clue]:
     """Finds a leader that keeps sending a snapshot, though it has received the follower's acceptance."""
     for (leader, peer, term), appends in run.conversations.items():
         accepted: Append | None = None
@@ -115,7 +116,7 @@ def _is_answered_before(append: Append, later: Append) -> bool:
 
 
 @explains(KEEPS_ACKNOWLEDGED, *DIVERGED, *STALLED, *UNSPECIFIED)
-def two_terms_for_an_index(run: JudgedRun) -> Iterator[Clue]:
+def two_terms_for_an_index(run: Case) -> Iterator[Clue]:
     """Finds a leader whose requests in one term disagree about the term of an entry."""
     for (leader, _), appends in run.appends_by_leader.items():
         terms: dict[int, tuple[int, Append]] = {}
@@ -134,7 +135,7 @@ def two_terms_for_an_index(run: JudgedRun) -> Iterator[Clue]:
 
 
 @explains(NEW_INDEX, KEEPS_ITS_LOG, *DIVERGED, *STALLED, *UNSPECIFIED)
-def own_term_at_an_old_index(run: JudgedRun) -> Iterator[Clue]:
+def own_term_at_an_old_index(run: Case) -> Iterator[Clue]:
     """Finds a leader that overwrote its log: it sent an entry of its own term at an index from before its election."""
     # A later request may be made when the server leads already, and has new entries.
     first_votes = {(vote.message.source, vote.term): vote for vote in reversed(run.votes)}
@@ -154,7 +155,7 @@ def own_term_at_an_old_index(run: JudgedRun) -> Iterator[Clue]:
 
 
 @explains(FEW_RPCS)
-def acknowledged_sent_again(run: JudgedRun) -> Iterator[Clue]:
+def acknowledged_sent_again(run: Case) -> Iterator[Clue]:
     """Finds a leader that sends a follower mostly entries which the follower has already acknowledged."""
     for (leader, peer, term), appends in run.conversations.items():
         batches = list(_batches(appends))
@@ -188,7 +189,7 @@ def _batches(appends: list[Append]) -> Iterator[_Batch]:
 
 
 @explains(*STALLED)
-def snapshot_not_sent_again(run: JudgedRun) -> Iterator[Clue]:
+def snapshot_not_sent_again(run: Case) -> Iterator[Clue]:
     """Finds a leader that does not resend an unanswered snapshot, and sends the entries after the snapshot instead."""
     for (leader, peer, term), appends in run.conversations.items():
         for place, append in enumerate(appends):
@@ -213,7 +214,7 @@ def _refusals_beyond(appends: list[Append], index: int) -> int:
 
 
 @explains(SNAPSHOT_STATE, THREADS_SURVIVE, RIGHT_COUNT, *WRONG_RESULT)
-def empty_snapshot(run: JudgedRun) -> Iterator[Clue]:
+def empty_snapshot(run: Case) -> Iterator[Clue]:
     for append in run.appends:
         leader = append.message.source
         if append.size != 0:

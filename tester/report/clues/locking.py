@@ -9,14 +9,15 @@ from tester.base.text import seconds
 from tester.judge.clerk_rules import ONE_HOLDER
 from tester.judge.trace.clerk_run import ClerkRequest, ClerkRun
 from tester.judge.trace.run_elements import Call
-from tester.report.clues.clue import Clue, JudgedRun, explains
-from tester.report.clues.rule_groups import UNSPECIFIED
+from tester.report.case import Case
+from tester.report.clues.clue import Clue, explains
+from tester.report.topics import UNSPECIFIED
 
 __all__ = ["freed_at_another_version", "lock_taken_wrongly", "same_name_in_two_clerks"]
 
 
 @explains(ONE_HOLDER, THREADS_SURVIVE, *UNSPECIFIED)
-def lock_taken_wrongly(run: JudgedRun) -> Iterator[Clue]:
+def lock_taken_wrongly(run: Case) -> Iterator[Clue]:
     """Finds an `acquire` that returned, though the replies to its clerk do not show that it got the lock."""
     marks = _marks(run.clerks)
     for call in _calls(run.clerks, "acquire"):
@@ -67,7 +68,7 @@ def _put_over_a_holder(answered: list[ClerkRequest], written: set[str], marks: s
 
 
 @explains(ONE_HOLDER, THREADS_SURVIVE)
-def freed_at_another_version(run: JudgedRun) -> Iterator[Clue]:
+def freed_at_another_version(run: Case) -> Iterator[Clue]:
     """Finds a `release` that retried a refused put with another version."""
     for call in _calls(run.clerks, "release"):
         puts = [put for put in run.clerks.during(call) if put.is_put]
@@ -84,7 +85,7 @@ def freed_at_another_version(run: JudgedRun) -> Iterator[Clue]:
 
 
 @explains(ONE_HOLDER, THREADS_SURVIVE)
-def same_name_in_two_clerks(run: JudgedRun) -> Iterator[Clue]:
+def same_name_in_two_clerks(run: Case) -> Iterator[Clue]:
     """Finds two clerks that write the same value into a lock to acquire it."""
     marks = _marks(run.clerks)
     first: dict[tuple[str, str], ClerkRequest] = {}

@@ -5,15 +5,14 @@ from __future__ import annotations
 from collections.abc import Iterable
 
 from labrpc.wire.races import Race
-from tester.report.clues.clue import JudgedRun
+from tester.report.case import Case
 from tester.report.clues.relevance import Relevance
-from tester.report.clues.rule_groups import is_about_rafts_safety
 from tester.report.state.fields import TIMER
 
 __all__ = ["relevant_races"]
 
 
-def relevant_races(run: JudgedRun, races: Iterable[Race], failed_ns: int) -> list[Race]:
+def relevant_races(run: Case, races: Iterable[Race], failed_ns: int) -> list[Race]:
     """Returns the races that were seen before the failure, on a host that the verdict concerns.
 
     A race can corrupt any state, so it may explain any rule. But Raft is safe whenever its timers fire (§5.6).
@@ -21,7 +20,7 @@ def relevant_races(run: JudgedRun, races: Iterable[Race], failed_ns: int) -> lis
     relevance = Relevance(run)
 
     def is_relevant(race: Race) -> bool:
-        if is_about_rafts_safety(run.verdict) and TIMER.search(race.variable.rpartition(".")[2]):
+        if run.topic.is_rafts_safety and TIMER.search(race.variable.rpartition(".")[2]):
             return False
         return any(relevance.concerns(host) and at <= failed_ns for host, at in race.seen or [(race.host, 0)])
 

@@ -11,9 +11,10 @@ from tester.judge.following import CONSISTENCY_CHECK, KEEPS_ACKNOWLEDGED, KEEPS_
 from tester.judge.progress import APPLIED_IN_TIME
 from tester.judge.trace.raft_exchanges import Append
 from tester.judge.trace.run_elements import Message
-from tester.report.clues.clue import Clue, JudgedRun, explains
+from tester.report.case import Case
+from tester.report.clues.clue import Clue, explains
 from tester.report.clues.replies import is_refused
-from tester.report.clues.rule_groups import STALLED
+from tester.report.topics import STALLED
 
 __all__ = ["accepted_and_refused", "conflict_kept", "lost_own_entries", "refused_in_a_row", "skipped_entries"]
 
@@ -21,7 +22,7 @@ _OFTEN = 5
 
 
 @explains(CONSISTENCY_CHECK, KEEPS_ACKNOWLEDGED, KEEPS_ITS_LOG, *STALLED)
-def accepted_and_refused(run: JudgedRun) -> Iterator[Clue]:
+def accepted_and_refused(run: Case) -> Iterator[Clue]:
     """Finds a follower that accepted a heartbeat, but then refused entries at the same or an earlier log position."""
     furthest_heartbeats: dict[tuple[str, int], Append] = {}
     for append in run.appends:
@@ -35,7 +36,7 @@ def accepted_and_refused(run: JudgedRun) -> Iterator[Clue]:
             furthest_heartbeats[reply.source, append.term] = append
 
 
-def _contradiction(run: JudgedRun, heartbeat: Append | None, refused: Append, refusal: Message) -> Iterator[Clue]:
+def _contradiction(run: Case, heartbeat: Append | None, refused: Append, refusal: Message) -> Iterator[Clue]:
     """Yields a clue if a follower that had accepted `heartbeat` had no reason for its `refusal` of `refused`."""
     if heartbeat is None or heartbeat.reply is None or refused.previous > heartbeat.previous:
         return
@@ -54,7 +55,7 @@ def _contradiction(run: JudgedRun, heartbeat: Append | None, refused: Append, re
     )
 
 
-def _may_have_another_reason(run: JudgedRun, refusal: Message, term: int) -> bool:
+def _may_have_another_reason(run: Case, refusal: Message, term: int) -> bool:
     """Whether the follower may have refused because the request began in its snapshot, or it had left `term`."""
     if run.has_snapshot(refusal.source, refusal.order):
         return True
@@ -62,7 +63,7 @@ def _may_have_another_reason(run: JudgedRun, refusal: Message, term: int) -> boo
 
 
 @explains(APPLIED_IN_TIME)
-def refused_in_a_row(run: JudgedRun) -> Iterator[Clue]:
+def refused_in_a_row(run: Case) -> Iterator[Clue]:
     """If a follower keeps refusing the same request, describes what the follower had acknowledged before."""
     leader = run.facts.get("leader")
     index = run.facts.get("refused_after")
@@ -79,7 +80,7 @@ def refused_in_a_row(run: JudgedRun) -> Iterator[Clue]:
 class _Refusals:
     """A follower's repeated refusals of requests with the `prev_log_index` `index`, in the leader's newest term."""
 
-    def __init__(self, run: JudgedRun, leader: str, follower: str, index: int) -> None:
+    def __init__(self, run: Case, leader: str, follower: str, index: int) -> None:
         self._leader = leader
         self._follower = follower
         self._index = index
@@ -133,7 +134,7 @@ class _Refusals:
 
 
 @explains(*STALLED)
-def skipped_entries(run: JudgedRun) -> Iterator[Clue]:
+def skipped_entries(run: Case) -> Iterator[Clue]:
     """Finds a leader that skips over entries which it has never sent to a follower."""
     for (leader, peer, term), appends in run.conversations.items():
         for jump, sent_before in _refused_jumps(appends):
@@ -182,7 +183,7 @@ def _last_accepted(appends: list[Append], order: int) -> tuple[int, Append | Non
 
 
 @explains(KEEPS_ACKNOWLEDGED)
-def conflict_kept(run: JudgedRun) -> Iterator[Clue]:
+def conflict_kept(run: Case) -> Iterator[Clue]:
     """Finds a follower that acknowledged entries at indices where it had conflicting entries or a snapshot.
 
     This may explain why the follower now lacks those entries.
@@ -211,7 +212,7 @@ def conflict_kept(run: JudgedRun) -> Iterator[Clue]:
             )
 
 
-def _conflicting_term(run: JudgedRun, append: Append, index: int) -> int:
+def _conflicting_term(run: Case, append: Append, index: int) -> int:
     """Returns the term of the entry at `index` that `append` had to replace when it arrived, or 0 if there was none.
 
     A conflict at another index does not count, because the server may well have resolved that one.
@@ -224,7 +225,7 @@ def _conflicting_term(run: JudgedRun, append: Append, index: int) -> int:
 
 
 @explains(KEEPS_ITS_LOG)
-def lost_own_entries(run: JudgedRun) -> Iterator[Clue]:
+def lost_own_entries(run: Case) -> Iterator[Clue]:
     """Finds a former leader that has lost entries of its own log, though no append has replaced them."""
     server, index = run.host, run.index
     led = [append for append in run.appends if append.message.source == server and append.last >= index]

@@ -18,14 +18,14 @@ from itertools import accumulate
 
 from labrpc.base.code_rules import THREADS_SURVIVE
 from labrpc.base.host_names import group_of, is_clerk
-from labrpc.base.verdict import RULES
 from labrpc.wire.codec import Record
 from tester.judge.applied_commands import IN_ORDER, SNAPSHOT_AHEAD
 from tester.judge.graded_rules import STEADY_TERM
 from tester.judge.recoverable import OF_SAVES
 from tester.judge.trace.raft_exchanges import APPEND, INSTALL
-from tester.report.clues.clue import Clue, JudgedRun
-from tester.report.clues.rule_groups import NO_LEADER, STALLED
+from tester.report.case import Case
+from tester.report.clues.clue import Clue
+from tester.report.topics import NO_LEADER, STALLED
 
 __all__ = ["Relevance"]
 
@@ -42,11 +42,10 @@ _LOST_IN_A_ROW = 5
 class Relevance:
     """The hosts, keys and time that the verdict of `run` is about."""
 
-    def __init__(self, run: JudgedRun) -> None:
+    def __init__(self, run: Case) -> None:
         self._run, self._trace, self._verdict = run, run.trace, run.verdict
-        rule = RULES.get(run.verdict.rule)
         # What a server writes to its disk is its own doing, whatever its leader has sent.
-        is_local = (rule is not None and rule.is_local) or run.verdict.breaks(*OF_SAVES)
+        is_local = run.topic.is_local or run.verdict.breaks(*OF_SAVES)
         self._is_local = is_local and bool(run.host)
 
     def admits(self, clue: Clue, *, of_an_election: bool = False) -> bool:

@@ -14,9 +14,10 @@ from tester.judge.trace.raft_run import Incarnation, RaftRun
 from tester.judge.trace.run_elements import Call, Note
 from tester.judge.trace.snapshot_sources import SnapshotSource
 from tester.judge.up_to_date import OFFERS_ITS_LOG, UP_TO_DATE
-from tester.report.clues.clue import Clue, JudgedRun, explains
+from tester.report.case import Case
+from tester.report.clues.clue import Clue, explains
 from tester.report.clues.replies import is_refused
-from tester.report.clues.rule_groups import DIVERGED, STALLED
+from tester.report.topics import DIVERGED, STALLED
 
 __all__ = [
     "applied_too_early",
@@ -33,7 +34,7 @@ _HAD_DONE = {
 
 
 @explains(UP_TO_DATE, OFFERS_ITS_LOG, KEEPS_ITS_LOG, *DIVERGED)
-def forgot_what_it_had_applied(run: JudgedRun) -> Iterator[Clue]:
+def forgot_what_it_had_applied(run: Case) -> Iterator[Clue]:
     """Finds a server that votes or campaigns as if its log ended before its last applied index."""
     for vote in run.votes:
         server, order = vote.message.source, vote.message.order
@@ -61,7 +62,7 @@ def forgot_what_it_had_applied(run: JudgedRun) -> Iterator[Clue]:
 
 
 @explains(KEEPS_ACKNOWLEDGED, KEEPS_ITS_LOG, *DIVERGED, *STALLED)
-def refused_what_it_had_applied(run: JudgedRun) -> Iterator[Clue]:
+def refused_what_it_had_applied(run: Case) -> Iterator[Clue]:
     """Finds a server that refuses entries as if its log ended before its last applied index.
 
     A server may refuse what begins before its snapshot. That matters only if it accepts nothing from then on.
@@ -161,7 +162,7 @@ def _under_way(saves: list[Note], pending: list[Note]) -> tuple[str, list[int]]:
 
 
 @explains(IN_ORDER)
-def first_command_after_restart(run: JudgedRun) -> Iterator[Clue]:
+def first_command_after_restart(run: Case) -> Iterator[Clue]:
     """If a server's first command after a restart came out of order, describes the snapshot that the server had."""
     server, first, expected = run.host, run.index, int(run.facts["expected"] or 0)
     incarnation = run.incarnation_at(server, run.trace.events)
@@ -174,7 +175,7 @@ def first_command_after_restart(run: JudgedRun) -> Iterator[Clue]:
     yield Clue(f"{began}; {why}", (incarnation.order, *events), (server,))
 
 
-def _snapshot_at_restart(run: JudgedRun, incarnation: Incarnation, expected: int) -> tuple[str, list[int]]:
+def _snapshot_at_restart(run: Case, incarnation: Incarnation, expected: int) -> tuple[str, list[int]]:
     """Returns a clause on why the service of `incarnation` expects the index `expected`, and the clause's events."""
     snapshots = (note for note in run.notes(run.host, "snapshot") if note.order < incarnation.order)
     lost = next((note for note in snapshots if note.value == run.index - 1), None)
@@ -190,7 +191,7 @@ def _snapshot_at_restart(run: JudgedRun, incarnation: Incarnation, expected: int
 
 
 @explains(ON_A_MAJORITY, OWN_TERM, SAME_COMMAND, THREADS_SURVIVE)
-def applied_too_early(run: JudgedRun) -> Iterator[Clue]:
+def applied_too_early(run: Case) -> Iterator[Clue]:
     """Finds a restarted follower that applied an entry before any leader had announced it as committed."""
     if len(run.servers) <= 1:  # a single server commits without any message
         return

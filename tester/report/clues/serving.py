@@ -13,13 +13,14 @@ from tester.judge.graded_rules import DISTINCT_RESULTS, FAST_PUTS, RIGHT_COUNT
 from tester.judge.trace.message_text import words
 from tester.judge.trace.payload_decoding import err_of
 from tester.judge.trace.run_elements import Message, Note
-from tester.report.clues.clue import Clue, JudgedRun, explains
-from tester.report.clues.rule_groups import WRONG_RESULT
+from tester.report.case import Case
+from tester.report.clues.clue import Clue, explains
+from tester.report.topics import WRONG_RESULT
 
 __all__ = ["mixed_get", "same_command_twice", "time_of_a_put"]
 
 
-def _accepted(run: JudgedRun, method: str) -> Iterator[tuple[Message, Message]]:
+def _accepted(run: Case, method: str) -> Iterator[tuple[Message, Message]]:
     """Yields (request, reply) for each call of `method` that was answered with OK, even if the reply was lost."""
     for request, reply in run.answers:
         if request.method == method and isinstance(request.body, Record) and err_of(reply.body) == "OK":
@@ -27,7 +28,7 @@ def _accepted(run: JudgedRun, method: str) -> Iterator[tuple[Message, Message]]:
 
 
 @explains(*WRONG_RESULT)
-def mixed_get(run: JudgedRun) -> Iterator[Clue]:
+def mixed_get(run: Case) -> Iterator[Clue]:
     """Finds a get whose value and version belong to different puts."""
     values = _written_values(run)
     for request, reply in _accepted(run, "KV.get"):
@@ -51,7 +52,7 @@ def mixed_get(run: JudgedRun) -> Iterator[Clue]:
         yield Clue(text, tuple(orders), (reply.source, reply.target), key)
 
 
-def _written_values(run: JudgedRun) -> dict[tuple[str, int], str]:
+def _written_values(run: Case) -> dict[tuple[str, int], str]:
     """Maps (key, version) to the value of the successful put that created this version."""
     values: dict[tuple[str, int], str] = {}
     for request, _ in _accepted(run, "KV.put"):
@@ -61,13 +62,13 @@ def _written_values(run: JudgedRun) -> dict[tuple[str, int], str]:
     return values
 
 
-def _restored_before(run: JudgedRun, reply: Message) -> Note | None:
+def _restored_before(run: Case, reply: Message) -> Note | None:
     restored = [note for note in run.notes(reply.source, "snapshot") if note.order < reply.order]
     return restored[-1] if restored else None
 
 
 @explains(RIGHT_COUNT, DISTINCT_RESULTS)
-def same_command_twice(run: JudgedRun) -> Iterator[Clue]:
+def same_command_twice(run: Case) -> Iterator[Clue]:
     places: dict[str, list[int]] = defaultdict(list)
     for index, command in run.commands.items():
         places[repr(command)].append(index)
@@ -84,7 +85,7 @@ def same_command_twice(run: JudgedRun) -> Iterator[Clue]:
 
 
 @explains(FAST_PUTS)
-def time_of_a_put(run: JudgedRun) -> Iterator[Clue]:
+def time_of_a_put(run: Case) -> Iterator[Clue]:
     """Reports the median time of each stage of a put at the leader: arrival to send, to apply, and to answer."""
     puts = list(_timed_puts(run))
     if len(puts) < 10:  # too few to say what is typical
@@ -110,7 +111,7 @@ class _TimedPut(NamedTuple):
     reply: Message
 
 
-def _timed_puts(run: JudgedRun) -> Iterator[_TimedPut]:
+def _timed_puts(run: Case) -> Iterator[_TimedPut]:
     """Yields the successful puts whose stages followed each other in the expected order."""
     sends = _times_of_sending_entries(run)
     for request, reply in _accepted(run, "KV.put"):
@@ -123,7 +124,7 @@ def _timed_puts(run: JudgedRun) -> Iterator[_TimedPut]:
             yield _TimedPut(arrived, sent, applied, reply)
 
 
-def _times_of_sending_entries(run: JudgedRun) -> dict[str, list[int]]:
+def _times_of_sending_entries(run: Case) -> dict[str, list[int]]:
     times: dict[str, list[int]] = defaultdict(list)
     for append in run.appends:
         if append.entries:

@@ -14,8 +14,9 @@ from tester.judge.shard_rules import OLD_IS_REFUSED, ONLY_OLD_IS_OLD
 from tester.judge.trace.message_text import request_text
 from tester.judge.trace.payload_decoding import err_of
 from tester.judge.trace.run_elements import Message
+from tester.report.case import Case
 from tester.report.clues.breaches import Breach
-from tester.report.clues.clue import Clue, JudgedRun, explains
+from tester.report.clues.clue import Clue, explains
 
 __all__ = ["harmful_replies", "what_it_keeps_asking"]
 
@@ -23,7 +24,7 @@ _LAST_NS = 5_000_000_000
 
 
 @explains(CALLS_RETURN)
-def what_it_keeps_asking(run: JudgedRun) -> Iterator[Clue]:
+def what_it_keeps_asking(run: Case) -> Iterator[Clue]:
     """Describes the request that the verdict's host sent most often in the run's last seconds, and the answers."""
     host = run.host
     if not is_clerk(host):

@@ -10,14 +10,15 @@ from tester.base.text import seconds
 from tester.judge.graded_rules import JOB_ENDS
 from tester.judge.job_output import ALL_KEYS, KEY_ONCE, OUTPUT_FILES, RIGHT_LINES, WHOLE_FILES
 from tester.judge.trace.run_elements import Message
-from tester.report.clues.clue import Clue, JudgedRun, explains
-from tester.report.clues.rule_groups import UNSPECIFIED
+from tester.report.case import Case
+from tester.report.clues.clue import Clue, explains
+from tester.report.topics import UNSPECIFIED
 
 __all__ = ["misused_files"]
 
 
 @explains(WHOLE_FILES, OUTPUT_FILES, KEY_ONCE, RIGHT_LINES, ALL_KEYS, JOB_ENDS, THREADS_SURVIVE, *UNSPECIFIED)
-def misused_files(run: JudgedRun) -> Iterator[Clue]:
+def misused_files(run: Case) -> Iterator[Clue]:
     """Finds a file that was read while half written, or that two workers both tried to rename."""
     written: dict[str, tuple[Message, int]] = {}
     """For each file, the `begin_write` request and the number that the storage gave to that write."""

@@ -12,8 +12,9 @@ from tester.judge.following import KEEPS_ACKNOWLEDGED
 from tester.judge.trace.raft_exchanges import Append, Vote, term_of
 from tester.judge.trace.raft_run import Incarnation, RaftRun
 from tester.judge.trace.run_elements import Message
-from tester.report.clues.clue import Clue, JudgedRun, explains
-from tester.report.clues.rule_groups import DIVERGED, FALSE_LEADER, UNSPECIFIED
+from tester.report.case import Case
+from tester.report.clues.clue import Clue, explains
+from tester.report.topics import DIVERGED, FALSE_LEADER, UNSPECIFIED
 
 __all__ = ["answers_to_the_candidate", "between_two_votes", "election_after_a_refusal", "led_without_an_election"]
 
@@ -21,7 +22,7 @@ _RACE_NS = 15_000_000
 
 
 @explains(KEEPS_ACKNOWLEDGED, *FALSE_LEADER, *DIVERGED, *UNSPECIFIED)
-def led_without_an_election(run: JudgedRun) -> Iterator[Clue]:
+def led_without_an_election(run: Case) -> Iterator[Clue]:
     """Finds a server that acts as the leader of a term, without having asked for votes in it since its last start."""
     if not run.trace.is_whole or len(run.servers) < 2 or not run.votes:
         return
@@ -78,7 +79,7 @@ def _rpc_name(append: Append) -> str:
 
 
 @explains(ONE_VOTE)
-def between_two_votes(run: JudgedRun) -> Iterator[Clue]:
+def between_two_votes(run: Case) -> Iterator[Clue]:
     """Finds a restart, or a newer term, between the two votes that a server gave in one term."""
     server, term = run.host, run.term
     given = _votes_given(run, server, term)
@@ -121,7 +122,7 @@ def _votes_given(run: RaftRun, server: str, term: int) -> list[_GivenVote]:
 
 
 @explains(MAJORITY, TRUE_ROLE)
-def answers_to_the_candidate(run: JudgedRun) -> Iterator[Clue]:
+def answers_to_the_candidate(run: Case) -> Iterator[Clue]:
     """If a server led without a majority, finds replies that it may have miscounted as votes.
 
     These are votes for an older term, repeated votes, and refusals.
@@ -134,7 +135,7 @@ def answers_to_the_candidate(run: JudgedRun) -> Iterator[Clue]:
         yield from _leader_of_an_older_term(run)
 
 
-def _leader_of_an_older_term(run: JudgedRun) -> Iterator[Clue]:
+def _leader_of_an_older_term(run: Case) -> Iterator[Clue]:
     """Describes the last leadership of a server that claims to lead in a term in which it has not been a candidate."""
     server, term = run.host, run.term
     led = [appends for (name, old_term), appends in run.appends_by_leader.items() if name == server and old_term < term]
@@ -148,7 +149,7 @@ def _leader_of_an_older_term(run: JudgedRun) -> Iterator[Clue]:
         )
 
 
-def _miscounted_replies(run: JudgedRun, candidacy: Message) -> Iterator[Clue]:
+def _miscounted_replies(run: Case, candidacy: Message) -> Iterator[Clue]:
     server, term = run.host, run.term
     voters: set[str] = set()
     refusals: list[Message] = []
@@ -190,7 +191,7 @@ def _answers(run: RaftRun, candidate: str, since: int) -> Iterator[tuple[Vote, M
 
 
 @explains(NEW_TIMEOUT)
-def election_after_a_refusal(run: JudgedRun) -> Iterator[Clue]:
+def election_after_a_refusal(run: Case) -> Iterator[Clue]:
     """Finds a refused vote that reached a server just before it started another election."""
     server, term = run.host, run.term
     candidacy = run.candidacy(server, term)

@@ -13,7 +13,8 @@ from tester.judge.graded_rules import DISTINCT_RESULTS, OWN_RESULT
 from tester.judge.trace.clerk_run import ClerkRequest
 from tester.judge.trace.raft_exchanges import Append
 from tester.judge.trace.run_elements import Call
-from tester.report.clues.clue import Clue, JudgedRun, explains
+from tester.report.case import Case
+from tester.report.clues.clue import Clue, explains
 
 __all__ = ["equal_results", "what_a_clerk_hears", "what_a_submit_waits_for", "whose_result"]
 
@@ -24,7 +25,7 @@ _RACE_NS = 2_000_000
 
 
 @explains(CALLS_RETURN)
-def what_a_clerk_hears(run: JudgedRun) -> Iterator[Clue]:
+def what_a_clerk_hears(run: Case) -> Iterator[Clue]:
     """Summarises the latest requests of a clerk's call that hangs, and the answers to them."""
     began = max((call.order for call in run.clerks.calls[run.host]), default=0)
     exchanges = run.clerks.exchanges.get(run.host, [])
@@ -75,7 +76,7 @@ def _answer_in_words(exchange: ClerkRequest, written: set[str]) -> str:
 
 
 @explains(CALLS_RETURN)
-def what_a_submit_waits_for(run: JudgedRun) -> Iterator[Clue]:
+def what_a_submit_waits_for(run: Case) -> Iterator[Clue]:
     """Describes the server of a submit that hangs: whether it still leads, and how far it has applied its log."""
     server = run.host
     submits = [call for call in run.clerks.calls[server] if call.name == "submit"]
@@ -93,7 +94,7 @@ def what_a_submit_waits_for(run: JudgedRun) -> Iterator[Clue]:
         yield Clue(f"{began}; {_still_leads(run, last.term)}", (call.order,), (server,))
 
 
-def _end_of_leadership(run: JudgedRun, submit: Call) -> Append | None:
+def _end_of_leadership(run: Case, submit: Call) -> Append | None:
     """Returns the last message of the latest leadership that the server had begun before `submit`, if there is one."""
     leaderships = [
         appends
@@ -116,7 +117,7 @@ def _no_longer_leads(last: Append, submits: list[Call]) -> str:
     return text
 
 
-def _still_leads(run: JudgedRun, term: int) -> str:
+def _still_leads(run: Case, term: int) -> str:
     """Says that the verdict's server has remained the leader of `term`, and how far it has applied its log."""
     commit = max((append.commit for append in run.appends if append.message.source == run.host), default=0)
     applied = run.highest_applied(run.host, run.trace.events)
@@ -128,7 +129,7 @@ def _still_leads(run: JudgedRun, term: int) -> str:
 
 
 @explains(OWN_RESULT)
-def whose_result(run: JudgedRun) -> Iterator[Clue]:
+def whose_result(run: Case) -> Iterator[Clue]:
     """Finds a snapshot that the server took just as the submit returned without a result."""
     server = run.host
     ends = [call.end for call in run.own(run.clerks.calls[server]) if call.name == "submit" and call.end is not None]
@@ -144,7 +145,7 @@ def whose_result(run: JudgedRun) -> Iterator[Clue]:
 
 
 @explains(DISTINCT_RESULTS)
-def equal_results(run: JudgedRun) -> Iterator[Clue]:
+def equal_results(run: Case) -> Iterator[Clue]:
     results: dict[str, list[Call]] = defaultdict(list)
     for call in run.own(run.trace.calls):
         if call.name == "submit" and call.end is not None:

@@ -17,13 +17,14 @@ from typing import Any, NamedTuple, TypeVar
 import msgspec
 
 from labrpc.base.code_rules import IS_IMPLEMENTED, NO_DEADLOCK, NO_MISUSE, STARTS, THREADS_SURVIVE
-from labrpc.base.verdict import ASSERTION, ERROR, RULES, Verdict
+from labrpc.base.verdict import ASSERTION, ERROR, Verdict
 from tester.base.shell_words import folded
 from tester.base.terminal_excerpt import clipped
 from tester.base.text import some
 from tester.clusters.run import Run
 from tester.engine.risks import is_only_risk
 from tester.judge.old_verdicts import OLD
+from tester.report.topics import topic_of
 
 __all__ = [
     "Difficulty",
@@ -200,7 +201,7 @@ class Difficulty(NamedTuple):
     def of(cls, verdict: Verdict, run: Run, replay: str) -> Difficulty:
         if verdict.breaks(THREADS_SURVIVE, NO_DEADLOCK, NO_MISUSE, STARTS):  # it names a line of the code under test
             distance = 0
-        elif verdict.rule in RULES and RULES[verdict.rule].kind == "safety":  # it names an event that was wrong
+        elif topic_of(verdict).is_safety:  # it names an event that was wrong
             distance = 1
         elif run.clusters and not verdict.breaks(IS_IMPLEMENTED, ERROR):  # it says only what did not happen
             distance = 2

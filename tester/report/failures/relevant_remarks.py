@@ -10,7 +10,7 @@ from collections.abc import Sequence
 from typing import NamedTuple
 
 from labrpc.base.code_rules import CALLS_RETURN, LOST_VALUE
-from labrpc.base.verdict import RULES, Verdict
+from labrpc.base.verdict import Verdict
 from labrpc.wire.races import Race
 from tester.base.text import clauses
 from tester.judge.data_races import describe
@@ -19,6 +19,7 @@ from tester.report.causes.find_causes import Causes
 from tester.report.clues.breaches import can_explain
 from tester.report.clues.clue import Clue
 from tester.report.failures.deciding_race import deciding_race
+from tester.report.topics import topic_of
 
 __all__ = ["Remarks", "relevant_remarks"]
 
@@ -105,5 +106,5 @@ def _concerns(warning: Verdict, verdict: Verdict) -> bool:
     if warning.rule == LOST_VALUE:  # it names the sender, but the harm is done at the receiver
         return True
     if not warning.hosts:
-        return verdict.rule not in RULES or RULES[verdict.rule].kind != "safety"
+        return not topic_of(verdict).is_safety
     return not verdict.hosts or not set(warning.hosts).isdisjoint(verdict.hosts)

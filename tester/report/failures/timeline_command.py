@@ -20,6 +20,7 @@ from tester.base.terminal_excerpt import Excerpt
 from tester.judge.trace.journal_reader import read
 from tester.judge.trace.raft_exchanges import term_of
 from tester.judge.trace.run_elements import RunTrace
+from tester.report.case import Case
 from tester.report.failures.commands import End, KeptSeed, Root, RunName, Start, open_run
 from tester.report.failures.find_run import KeptRun, hosts_named, load, period_ns
 from tester.report.failures.late_recording import record_if_missing
@@ -166,7 +167,7 @@ def _explanation(found: KeptRun, trace: RunTrace, err: Console) -> tuple[Story, 
         cause = found.cause()
         # Earlier versions saved no story, and their calls lack what would tie them to one.
         remarked = cause.marked[:_MOST_MARKED] or _sent_in_the_term(trace, found.failure.verdict)
-        story = cause.story or story_of(trace, found.failure.verdict, remarked=remarked)
+        story = cause.story or story_of(Case(trace, found.failure.verdict), remarked=remarked)
         story = without_guesses(story, trace)
     with omissions.guard("the picture"):
         picture = picture_of(trace, found.failure.verdict, story)

@@ -14,7 +14,7 @@ from tester.judge.trace.message_text import kind_of
 from tester.judge.trace.packet_text import is_control_packet
 from tester.judge.trace.run_elements import Band, Interval, Message, Note, RunTrace
 from tester.report.causes.chain import Link
-from tester.report.causes.named_events import is_above_raft, last_interruption
+from tester.report.causes.named_events import last_interruption
 from tester.report.story import wording
 from tester.report.story.draft import Draft
 from tester.report.story.events import ARROWS, Kind, StoryEvent, in_order
@@ -290,7 +290,7 @@ def _filling(draft: Draft, one: StoryEvent, other: StoryEvent) -> str:
     told = {message.order for message in drawn_messages if message is not None}
     kinds = (kind_of(request, None) for request in _requests_between(draft.trace, one, other, told))
     # In the story of a service, the kinds of Raft's requests would only distract.
-    nouns = dict.fromkeys(_FILLINGS, "Raft request") if is_above_raft(draft.trace, draft.verdict) else _FILLINGS
+    nouns = dict.fromkeys(_FILLINGS, "Raft request") if draft.run.is_above_raft else _FILLINGS
     counts = Counter(nouns.get(kind, "other request") for kind in kinds)
     if not counts:
         return "without other requests"

@@ -11,14 +11,12 @@ from collections import defaultdict
 from functools import cached_property
 
 from labrpc.base.host_names import is_clerk
-from labrpc.base.verdict import Verdict
 from tester.judge.trace.packet_text import SOCKET, grpc_frame_of, packet_of
 from tester.judge.trace.payload_decoding import err_of
 from tester.judge.trace.raft_exchanges import Append, Vote, exchange_of
 from tester.judge.trace.run_elements import Band, Call, Message, Note, RunTrace
 from tester.judge.trace.socket_exchanges import outline_of_a_session
-from tester.report.clues.clue import JudgedRun
-from tester.report.state.server_states import ServerStates
+from tester.report.case import Case
 from tester.report.story import wording
 from tester.report.story.events import ARROWS, Kind, StoryEvent
 from tester.report.story.labels import BRIEF, Detail, label
@@ -39,14 +37,13 @@ class Draft:
         requests: all requests that were sent until then.
     """
 
-    def __init__(
-        self, trace: RunTrace, verdict: Verdict, last: int, detail: Detail, *, is_concise: bool = False
-    ) -> None:
-        self.trace, self.verdict = trace, verdict
-        self.run = JudgedRun(trace, verdict)
+    def __init__(self, case: Case, last: int, detail: Detail, *, is_concise: bool = False) -> None:
+        trace = case.trace
+        self.trace, self.verdict = trace, case.verdict
+        self.run = case
         self.last = last
         self.is_concise = is_concise
-        self.states = ServerStates(trace)
+        self.states = case.states
         self.role_changes = [change for change in role_changes_in(trace) if change.order <= last]
         # Without observed states the lanes have no headings, so the arrows must name the terms.
         self._detail = detail if self.states.has_roles else detail._replace(term=True)

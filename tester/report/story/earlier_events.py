@@ -11,10 +11,10 @@ from tester.judge.commitment import ON_A_MAJORITY, OWN_TERM
 from tester.judge.trace.raft_exchanges import Append
 from tester.judge.trace.run_elements import Note
 from tester.report.causes.named_events import answerers, changes_of_leader
-from tester.report.clues.rule_groups import FALSE_LEADER
 from tester.report.story import wording
 from tester.report.story.draft import Draft
 from tester.report.story.events import Kind, StoryEvent
+from tester.report.topics import FALSE_LEADER
 
 __all__ = ["add_earlier_events"]
 
@@ -23,9 +23,9 @@ _MOST_VERSIONS = 2
 _MOST_APPLIES = 3
 
 
-def add_earlier_events(draft: Draft, *, is_above_raft: bool, is_stuck: bool) -> None:
-    if not is_above_raft:
-        _add_events_of_raft(draft, is_stuck=is_stuck)
+def add_earlier_events(draft: Draft) -> None:
+    if not draft.run.is_above_raft:
+        _add_events_of_raft(draft, is_stuck=draft.run.topic.failure == "stuck")
     elif not draft.is_concise:
         _add_what_servers_applied(draft)
 

@@ -14,11 +14,11 @@ from tester.judge.trace.message_text import kind_of
 from tester.judge.trace.payload_decoding import err_of
 from tester.judge.trace.raft_exchanges import Append, Vote, exchange_of
 from tester.judge.trace.run_elements import RAFT, Message, RoleSpan
-from tester.report.clues.rule_groups import NO_LEADER
 from tester.report.story.draft import Draft
 from tester.report.story.events import Kind, StoryEvent
 from tester.report.story.labels import Detail, label
 from tester.report.story.wording import LATE_NS
+from tester.report.topics import NO_LEADER
 
 __all__ = ["add_futile_attempts"]
 
@@ -28,11 +28,11 @@ _SMALL_CLUSTER = 3
 _MOST_CANDIDATES, _MOST_FOLLOWERS, _MOST_SERIES = 2, 2, 3
 
 
-def add_futile_attempts(draft: Draft, *, is_above_raft: bool) -> None:
+def add_futile_attempts(draft: Draft) -> None:
     if draft.verdict.breaks(NO_DEADLOCK) and draft.run.host:
         _add_unanswered(draft, draft.run.host)
         return
-    if is_above_raft:
+    if draft.run.is_above_raft:
         _add_waiting_clerks(draft)
         return
     leader = _lasting_leader(draft)

@@ -17,20 +17,15 @@ from msgspec.structs import replace
 
 from labrpc.base import code_rules
 from labrpc.base.host_names import is_clerk
-from labrpc.base.verdict import ASSERTION, ERROR, RULES, Verdict
 from tester.base.text import shortened
-from tester.engine.interrupts import TIME_LIMIT
-from tester.judge.applied_commands import IN_ORDER, SAME_COMMAND
-from tester.judge.commitment import COMMIT_AFTER_CHECK, ON_A_MAJORITY, OWN_TERM
 from tester.judge.data_races import NO_RACE
 from tester.judge.election_timers import TIMER_RESET
-from tester.judge.graded_rules import STEADY_TERM, TAKES_SNAPSHOTS
 from tester.judge.linearizability import rival_events
 from tester.judge.progress import LEADER_IN_TIME, SAME_TERM
-from tester.judge.trace.run_elements import Call, Note, RunTrace
+from tester.judge.trace.run_elements import Call, Note
+from tester.report.case import Case
 from tester.report.causes.find_causes import Causes
-from tester.report.causes.named_events import answerers, blamed_session, is_above_raft
-from tester.report.clues.rule_groups import STALLED
+from tester.report.causes.named_events import answerers, blamed_session
 from tester.report.story import listing, wording
 from tester.report.story.background import add_faults, add_held_threads, add_roles, folds, move_overtaken_arrows
 from tester.report.story.concise import concise_events, with_group_lanes
@@ -43,6 +38,7 @@ from tester.report.story.lanes import LaneStates
 from tester.report.story.shown_calls import add_shown_calls
 from tester.report.story.subject_rows import add_subject
 from tester.report.subjects.choice import subject_of
+from tester.report.topics import STALLED
 
 __all__ = ["story_of"]
 
@@ -51,27 +47,21 @@ _LAST_EVENTS = 5
 
 _AT_ONCE_NS = 1_000_000
 
-_OF_REAL_TIME = TIME_LIMIT, code_rules.RUN_BUDGET, code_rules.NO_SPIN
-_WAITS_FOR_NOTHING = ASSERTION, ERROR, STEADY_TERM, TAKES_SNAPSHOTS, code_rules.IS_IMPLEMENTED, *_OF_REAL_TIME
-"""These rules are declared as rules of progress, but a test that fails by one was not waiting for the cluster."""
 
-
-def story_of(
-    trace: RunTrace, verdict: Verdict, causes: Causes | None = None, remarked: Sequence[int] = (), scenario: str = ""
-) -> Story:
-    """Returns the story of the failure `verdict`. A data race has none, because it needs no messages.
+def story_of(case: Case, causes: Causes | None = None, remarked: Sequence[int] = (), scenario: str = "") -> Story:
+    """Returns the story of the failure. A data race has none, because it needs no messages.
 
     Args:
         remarked: the journal's numbers of the events that the report's clues and findings mention.
         scenario: what the test was doing.
     """
+    trace, verdict = case.trace, case.verdict
     if verdict.breaks(NO_RACE):
         return Story()
     causes = causes or Causes()
-    is_of_a_service = is_above_raft(trace, verdict)
-    subject = causes.subject or subject_of(trace, verdict)
+    subject = causes.subject or subject_of(case)
     is_concise = subject is not None and subject.is_concise
-    draft = Draft(trace, verdict, _last_event(trace, verdict), _detail_for(verdict), is_concise=is_concise)
+    draft = Draft(case, _last_event(case), _detail_for(case), is_concise=is_concise)
     _add_verdict(draft)
     if session := blamed_session(trace, verdict):  # a plain `assert` does not name it
         draft.add_event(session.end_order)
@@ -80,11 +70,11 @@ def story_of(
             draft.add_event(number)
     if subject is not None:
         add_subject(draft, subject, causes.effects)
-    add_earlier_events(draft, is_above_raft=is_of_a_service, is_stuck=_is_stuck(verdict))
+    add_earlier_events(draft)
     marked_sites = add_shown_calls(draft, causes)
     _remove_reports_of_marked_writes(draft)
-    if _is_stuck(verdict):
-        add_futile_attempts(draft, is_above_raft=is_of_a_service)
+    if case.topic.failure == "stuck":
+        add_futile_attempts(draft)
     if all(event.is_failure for event in draft.events):
         _add_last_events(draft)
     suspects = _suspects(draft, causes)
@@ -102,26 +92,19 @@ def story_of(
     return replace(story, marked_sites=marked_sites)
 
 
-def _last_event(trace: RunTrace, verdict: Verdict) -> int:
+def _last_event(case: Case) -> int:
     """Returns the number of the event at which the story ends. A history, for example, is checked long after that."""
-    return max(verdict.events) if verdict.events and _blames_an_event(verdict) else trace.events
+    return max(case.verdict.events) if case.verdict.events and _blames_an_event(case) else case.trace.events
 
 
-def _blames_an_event(verdict: Verdict) -> bool:
+def _blames_an_event(case: Case) -> bool:
     """The events of a stuck run only show what the test was waiting for, and those of an exception what led to it."""
-    return not (_is_stuck(verdict) or verdict.breaks(code_rules.THREADS_SURVIVE))
+    return case.topic.failure not in ("stuck", "raised")
 
 
-def _detail_for(verdict: Verdict) -> Detail:
-    rule = RULES.get(verdict.rule)
-    is_about_commits = verdict.breaks(*STALLED, IN_ORDER, SAME_COMMAND, ON_A_MAJORITY, OWN_TERM, COMMIT_AFTER_CHECK)
-    is_about_logs = verdict.index is not None or (rule is not None and rule.part in ("2B", "2D"))
-    return Detail(log=is_about_commits or is_about_logs, commit=is_about_commits)
-
-
-def _is_stuck(verdict: Verdict) -> bool:
-    rule = RULES.get(verdict.rule)
-    return rule is not None and rule.kind == "progress" and not verdict.breaks(*_WAITS_FOR_NOTHING)
+def _detail_for(case: Case) -> Detail:
+    detail = case.topic.detail
+    return Detail(log=bool(detail) or case.verdict.index is not None, commit=detail == "commit")
 
 
 # ------------------------------------------------------------------ the failure
@@ -135,7 +118,7 @@ def _add_verdict(draft: Draft) -> None:
     blamed = events.get(draft.last if verdict.breaks(TIMER_RESET) else verdict.blamed_event)
     if blamed is not None and _is_report(draft, verdict.blamed_event):  # its text would only repeat the verdict
         draft.remove(blamed)
-    elif blamed is not None and _blames_an_event(verdict):
+    elif blamed is not None and _blames_an_event(draft.run):
         for event in filter(None, (blamed, *map(events.get, rival_events(verdict)))):
             event.is_failure = True
         return
@@ -179,7 +162,7 @@ def _ending(draft: Draft) -> tuple[str, str]:
 
 def _waiting_call(draft: Draft) -> Call | None:
     """Returns the call that the verdict is about, if it has not returned."""
-    if not _is_stuck(draft.verdict):
+    if draft.run.topic.failure != "stuck":
         return None
     waiting = [call for call in draft.trace.calls if call.end is None]
     named = [call for call in waiting if call.order in draft.verdict.events]

@@ -7,39 +7,35 @@ from itertools import takewhile
 from labrpc import shard_of
 from labrpc.base import code_rules
 from labrpc.base.host_names import group_of, is_clerk
-from labrpc.base.verdict import Verdict
-from tester.judge.data_races import NO_RACE
 from tester.judge.graded_rules import JOB_ENDS
-from tester.judge.trace.run_elements import RAFT, STORE, Call, RunTrace
-from tester.report.clues.clue import JudgedRun
-from tester.report.clues.rule_groups import is_about_rafts_safety
+from tester.judge.trace.run_elements import RAFT, STORE, Call
+from tester.report.case import Case
 from tester.report.subjects.configuration import Configuration
 from tester.report.subjects.file import File
 from tester.report.subjects.key import Key, Lock
 from tester.report.subjects.shard import Shard
-from tester.report.subjects.subject import Case, Subject
+from tester.report.subjects.subject import ServiceCase, Subject
 from tester.report.subjects.traffic import Exchange, atoms_of, deciding_exchange, exchanges_in
 from tester.report.subjects.transaction import Transaction
 
 __all__ = ["subject_of"]
 
-_OF_THE_CODE_ALONE = NO_RACE, code_rules.IS_IMPLEMENTED, code_rules.ENDS_AFTER_KILL, code_rules.NO_DEADLOCK
 
-
-def subject_of(trace: RunTrace, verdict: Verdict) -> Subject | None:
+def subject_of(run: Case) -> Subject | None:
     """Returns None for a failure of Raft, and for a service whose messages the lab does not know."""
-    if is_about_rafts_safety(verdict) or verdict.breaks(*_OF_THE_CODE_ALONE):
+    trace = run.trace
+    if run.topic.is_rafts_safety or run.topic.failure == "code alone" or run.verdict.breaks(code_rules.NO_DEADLOCK):
         return None
     if set(trace.servers) == {"coordinator", "storage"} and all(clerk[0] == "w" for clerk in trace.clerks):
-        return _of_a_job(_case(trace, verdict))
+        return _of_a_job(_case(run))
     if trace.services - {RAFT} != {STORE}:
         return None
-    case = _case(trace, verdict)
+    case = _case(run)
     is_sharded = "k0" in trace.clerks and any(map(group_of, trace.servers))
     return _of_a_sharded_store(case) if is_sharded else _of_a_store(case)
 
 
-def _of_a_store(case: Case) -> Subject | None:
+def _of_a_store(case: ServiceCase) -> Subject | None:
     for call in case.calls:
         match call.name, call.args:
             case "acquire" | "acquire_with_another" | "release", (str(name),):
@@ -49,7 +45,7 @@ def _of_a_store(case: Case) -> Subject | None:
     return None
 
 
-def _of_a_sharded_store(case: Case) -> Subject | None:
+def _of_a_sharded_store(case: ServiceCase) -> Subject | None:
     name, args = (case.calls[0].name, case.calls[0].args) if case.calls else ("", ())
     if name in ("get", "put", "commit") and any(call.name == "commit" for call in case.trace.calls):
         return Transaction(case)
@@ -66,7 +62,7 @@ def _of_a_sharded_store(case: Case) -> Subject | None:
     return Configuration(case) if case.calls else None
 
 
-def _of_a_job(case: Case) -> Subject | None:
+def _of_a_job(case: ServiceCase) -> Subject | None:
     name = case.verdict.facts.get("file")
     if case.verdict.breaks(code_rules.THREADS_SURVIVE):
         name = _last_used_file(case)
@@ -75,7 +71,7 @@ def _of_a_job(case: Case) -> Subject | None:
     return File(case, "out-") if case.verdict.breaks(JOB_ENDS) else None  # some output is still to come
 
 
-def _last_used_file(case: Case) -> str | None:
+def _last_used_file(case: ServiceCase) -> str | None:
     """Returns the file over which a worker has probably stumbled. Of files read in parallel, a missing one counts."""
     own = (each for each in reversed(case.exchanges) if each.sender in case.verdict.hosts[:1] and each.reply)
     uses = list(takewhile(lambda each: each.name in ("read", "rename"), own))
@@ -85,18 +81,18 @@ def _last_used_file(case: Case) -> str | None:
     return None
 
 
-def _case(trace: RunTrace, verdict: Verdict) -> Case:
-    run = JudgedRun(trace, verdict)
+def _case(run: Case) -> ServiceCase:
+    trace, verdict = run.trace, run.verdict
     exchanges = exchanges_in(trace, run.failed_at)
     blamed = next((each for each in reversed(exchanges) if each.includes(verdict.blamed_event)), None)
     calls = _calls(run, blamed)
-    case = Case(trace, verdict, exchanges, calls, blamed)
+    case = ServiceCase(trace, verdict, exchanges, calls, blamed)
     if calls and (blamed is None or case.is_waiting):
         return case._replace(witness=deciding_exchange(calls[0], exchanges))
     return case
 
 
-def _calls(run: JudgedRun, blamed: Exchange | None) -> list[Call]:
+def _calls(run: Case, blamed: Exchange | None) -> list[Call]:
     """Returns the clients' calls that the verdict is about, the blamed one first."""
     calls = [call for call in run.named_calls if is_clerk(call.host)]
     if blamed is not None and blamed.call is not None and blamed.call not in calls:

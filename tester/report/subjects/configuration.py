@@ -11,7 +11,7 @@ from labrpc.base.host_names import host_title
 from tester.base.text import seconds
 from tester.judge.trace.message_text import words
 from tester.report.clues.clue import Clue
-from tester.report.subjects.subject import Case, Subject, Table
+from tester.report.subjects.subject import ServiceCase, Subject, Table
 from tester.report.subjects.traffic import Exchange
 
 __all__ = ["Configuration", "configurations_in", "is_stored"]
@@ -25,7 +25,7 @@ class Configuration(Subject):
 
     most_exchanges = 18  # the three steps of a move share a row
 
-    def __init__(self, case: Case) -> None:
+    def __init__(self, case: ServiceCase) -> None:
         super().__init__(case)
         self._puts = list(filter(is_stored, case.exchanges))
         self._actors = [call for call in case.calls if call.name != "current"]

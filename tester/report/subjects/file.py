@@ -7,7 +7,7 @@ from dataclasses import dataclass, field
 from difflib import SequenceMatcher
 
 from tester.judge.job_output import ALL_KEYS
-from tester.report.subjects.subject import Case, Subject
+from tester.report.subjects.subject import ServiceCase, Subject
 from tester.report.subjects.traffic import Exchange
 
 __all__ = ["File"]
@@ -36,7 +36,7 @@ class _Version:
 class File(Subject):
     """A file is followed back through the storage. If it was never written, the last task to end stands in."""
 
-    def __init__(self, case: Case, name: str) -> None:
+    def __init__(self, case: ServiceCase, name: str) -> None:
         super().__init__(case)
         self._tasks: list[_Task] = []
         self._versions: dict[str, list[_Version]] = defaultdict(list)

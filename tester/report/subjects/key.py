@@ -6,7 +6,7 @@ from labrpc.base.host_names import host_title
 from tester.base.text import seconds
 from tester.judge.trace.message_text import words
 from tester.report.clues.clue import Clue
-from tester.report.subjects.subject import Case, Subject, Table
+from tester.report.subjects.subject import ServiceCase, Subject, Table
 from tester.report.subjects.traffic import Exchange
 
 __all__ = ["Key", "Lock"]
@@ -19,7 +19,7 @@ class Key(Subject):
     is_concise = False
     most_exchanges = 2
 
-    def __init__(self, case: Case, key: str) -> None:
+    def __init__(self, case: ServiceCase, key: str) -> None:
         super().__init__(case)
         self.key = key
 
@@ -37,7 +37,7 @@ class Lock(Key):
     trusted_code = "raft/", "kvraft/clerk.py"
     most_exchanges = 4
 
-    def __init__(self, case: Case, name: str) -> None:
+    def __init__(self, case: ServiceCase, name: str) -> None:
         # A solution may derive its keys from the lock's name in any way.
         of_the_lock = (each for each in case.exchanges if each.call and each.call.args == (name,))
         self._puts = [exchange for exchange in of_the_lock if exchange.is_successful_put]

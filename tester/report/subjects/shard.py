@@ -9,7 +9,7 @@ from tester.base.text import seconds
 from tester.judge.trace.shard_moves import DELETE, FREEZE, INSTALL
 from tester.report.clues.clue import Clue
 from tester.report.subjects.configuration import configurations_in, is_stored
-from tester.report.subjects.subject import Case, Subject, Table
+from tester.report.subjects.subject import ServiceCase, Subject, Table
 from tester.report.subjects.traffic import Exchange
 
 __all__ = ["DONE", "Shard"]
@@ -23,7 +23,7 @@ class Shard(Subject):
 
     shard: int
 
-    def __init__(self, case: Case, shard: int, key: str | None = None) -> None:
+    def __init__(self, case: ServiceCase, shard: int, key: str | None = None) -> None:
         super().__init__(case)
         self.shard, self._key = shard, key
         self._steps = [each for each in case.exchanges if each.move and each.move.shard == shard]
@@ -114,7 +114,7 @@ class Shard(Subject):
         return None
 
 
-def _last_reads_of_configurations(case: Case) -> list[Exchange]:
+def _last_reads_of_configurations(case: ServiceCase) -> list[Exchange]:
     """Returns what a waiting client or a blamed controller has last read of each key, since it acts on that."""
     if not case.calls or not (case.is_waiting or case.calls[0].name in ("change_to", "recover")):
         return []

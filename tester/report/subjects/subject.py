@@ -7,16 +7,17 @@ from collections.abc import Iterator, Sequence
 from functools import cached_property
 from typing import NamedTuple
 
-from labrpc.base.verdict import RULES, Verdict
+from labrpc.base.verdict import Verdict
 from tester.judge.trace.run_elements import Call, RunTrace
 from tester.report.clues.clue import Clue
 from tester.report.subjects.traffic import Exchange, without_leader_search
+from tester.report.topics import topic_of
 
-__all__ = ["Case", "Subject", "Table"]
+__all__ = ["ServiceCase", "Subject", "Table"]
 
 
-class Case(NamedTuple):
-    """A failed run.
+class ServiceCase(NamedTuple):
+    """The requests and calls of a failed run of a service.
 
     Attributes:
         exchanges: all exchanges until the failure.
@@ -34,8 +35,7 @@ class Case(NamedTuple):
     def is_waiting(self) -> bool:
         """Whether the failure is that a client's call has not returned."""
         is_open = bool(self.calls) and self.calls[0].end is None
-        rule = RULES.get(self.verdict.rule)
-        return is_open and rule is not None and rule.kind == "progress"
+        return is_open and topic_of(self.verdict).is_progress
 
     @property
     def start(self) -> int:
@@ -63,7 +63,7 @@ class Subject(ABC):
     shard: int | None = None
     """The shard whose owner is named when a configuration is shown."""
 
-    def __init__(self, case: Case) -> None:
+    def __init__(self, case: ServiceCase) -> None:
         self.case = case
 
     @abstractmethod

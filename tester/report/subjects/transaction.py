@@ -10,7 +10,7 @@ from tester.base.text import seconds
 from tester.judge.trace.message_text import words
 from tester.judge.trace.run_elements import Call
 from tester.report.clues.clue import Clue
-from tester.report.subjects.subject import Case, Subject, Table
+from tester.report.subjects.subject import ServiceCase, Subject, Table
 from tester.report.subjects.traffic import Exchange, atoms_of, deciding_exchange, is_id
 
 __all__ = ["Transaction"]
@@ -19,7 +19,7 @@ __all__ = ["Transaction"]
 class Transaction(Subject):
     """A key was last right before the commits that the verdict names, or else before the last commit on that key."""
 
-    def __init__(self, case: Case) -> None:
+    def __init__(self, case: ServiceCase) -> None:
         super().__init__(case)
         self._own = [each for each in case.exchanges if each.call is case.calls[0] and each.group and each.is_answered]
         self._keys = self._keys_in_question()

@@ -11,8 +11,9 @@ from tester.clusters.raft_cluster import RaftCluster
 from tester.clusters.service_cluster import WithClerks
 from tester.judge.trace import message_text
 from tester.judge.trace.run_elements import RunTrace
+from tester.report.case import Case
 from tester.report.causes.find_causes import Causes, find_causes
-from tester.report.clues.find_clues import find_clues
+from tester.report.clues.find_clues import clues_of
 from tester.report.timeline.page_cause import PageCause, cause_of
 from tester.report.timeline.page_code import code_of
 from tester.report.timeline.page_data import data_of
@@ -30,8 +31,10 @@ def view_of(session: Session) -> dict[str, Any]:
     story, verdict, recorder, now = session.story, session.verdict, session.run.code_recorder, session.now
     assert recorder is not None
     cluster, trace = story.cluster, session.states.trace(now)
-    clues = find_clues(trace, verdict, cluster.protocol) if verdict and trace.is_whole else []
-    causes = find_causes(trace, verdict, clues, recorder) if verdict else Causes()
+    causes = Causes()
+    if verdict:
+        case = Case(trace, verdict)
+        causes = find_causes(case, clues_of(case, cluster.protocol) if trace.is_whole else [], recorder)
     run = data_of(trace, verdict_at=now if verdict else None, named=verdict.events if verdict else ())
     margin = max(now - trace.begin, 10**6) // 50
     run |= {

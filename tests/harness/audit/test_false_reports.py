@@ -36,21 +36,22 @@ def take_roles_from_messages(monkeypatch):
 
 
 def deny_a_silent_candidacy(monkeypatch):
-    def clues(trace, verdict, protocol):
+    def clues(case, protocol):
+        trace = case.trace
         candidacies = {(span.lane, span.term) for span in trace.roles if span.role == "C"}
         for span in trace.roles:
             if span.role == "L" and (span.lane, span.term) not in candidacies:
                 yield Clue(f"server {span.lane} never ran for term {span.term}", (span.order,), (span.lane,))
 
-    monkeypatch.setattr(report, "find_clues", clues)
+    monkeypatch.setattr(report, "clues_of", clues)
 
 
 def give_a_head_unless_dropped(monkeypatch):
     true_story = report.story_of
 
-    def story_of(trace, *args):
-        story = true_story(trace, *args)
-        undropped_orders = {message.order for message in trace.messages.values() if message.dropped is None}
+    def story_of(case, *args):
+        story = true_story(case, *args)
+        undropped_orders = {message.order for message in case.trace.messages.values() if message.dropped is None}
         for row in story.events:
             if row.kind in (Kind.SENT, Kind.LOST) and row.order in undropped_orders:
                 row.kind = Kind.MESSAGE

@@ -4,8 +4,7 @@ from __future__ import annotations
 
 from labrpc.analysis.recording.host import Recorder
 from labrpc.base.code_rules import CALLS_RETURN, ENDS_AFTER_KILL, HANDLERS_RETURN
-from labrpc.base.verdict import Verdict
-from tester.judge.trace.run_elements import RunTrace
+from tester.report.case import Case
 from tester.report.causes.chain import Finding
 from tester.report.causes.comparisons.failed_grpc_calls import failed_grpc_call
 from tester.report.causes.comparisons.restarts import lost_in_a_restart
@@ -16,26 +15,27 @@ from tester.report.causes.comparisons.stuck_work import stuck_work
 __all__ = ["compare"]
 
 
-def compare(trace: RunTrace, verdict: Verdict, recorder: Recorder | None) -> list[Finding]:
+def compare(case: Case, recorder: Recorder | None) -> list[Finding]:
     """Returns at most two findings: one about wrong state, and one about stuck work.
 
     The finding about state is the first of these that exists: a field that Raft lost in a restart, a field that the
     service lost in a snapshot, a field that differs between replicas. Only a `recorder` captures fields, so without one
     only stuck work can be found. If a thread has died of a failed gRPC call, the only finding is about that call.
     """
+    trace, verdict = case.trace, case.verdict
     if call := failed_grpc_call(trace, verdict):
         return [call]
     if recorder is None:
-        stuck = stuck_work(trace, verdict, dict.fromkeys(trace.servers, ()), SourceFacts({}))
+        stuck = stuck_work(case, dict.fromkeys(trace.servers, ()), SourceFacts({}))
         return [stuck] if stuck else []
     seen, source = recorder.observations, SourceFacts(recorder.recording.sources)
     state = (
         lost_in_a_restart(trace, verdict, seen, source)
-        or lost_in_a_snapshot(trace, verdict, seen.machines, source)
-        or diverged_replicas(trace, verdict, seen.machines, recorder.recording.changes, source)
+        or lost_in_a_snapshot(case, seen.machines, source)
+        or diverged_replicas(case, seen.machines, recorder.recording.changes, source)
     )
     waits = seen.waits()
     if verdict.breaks(CALLS_RETURN, ENDS_AFTER_KILL, HANDLERS_RETURN):
         waits = waits | {host: seen.dumps[host] for host in verdict.hosts[:1] if host in seen.dumps}
-    stuck = stuck_work(trace, verdict, waits, source)
+    stuck = stuck_work(case, waits, source)
     return [finding for finding in (state, stuck) if finding is not None]

@@ -17,10 +17,9 @@ from typing import NamedTuple
 from labrpc.analysis.recording.machine_states import MachineState, MachineStates
 from labrpc.analysis.recording.recording import Change, Origin
 from labrpc.base.host_names import host_title
-from labrpc.base.verdict import RULES, Verdict
 from tester.base.text import listed, seconds, short_repr
-from tester.judge.trace.clerk_run import ClerkRun
 from tester.judge.trace.run_elements import Message, RunTrace
+from tester.report.case import Case
 from tester.report.causes.chain import Finding
 from tester.report.causes.comparisons.differences import difference
 from tester.report.causes.comparisons.relevance import can_explain
@@ -39,28 +38,28 @@ class _Loss(NamedTuple):
     after: MachineState
 
 
-def lost_in_a_snapshot(trace: RunTrace, verdict: Verdict, states: MachineStates, source: SourceFacts) -> Finding | None:
+def lost_in_a_snapshot(case: Case, states: MachineStates, source: SourceFacts) -> Finding | None:
     """Finds a field that was lost when a server restored a snapshot.
 
     If several restores lost a field, one that made a server wrongly refuse a put is preferred. Otherwise the latest
-    is chosen. Only restores that can explain `verdict` count.
+    is chosen. Only restores that can explain the verdict count.
     """
     differing = _field_finder(states, source)
     losses = [_Loss(field, *pair) for pair in states.restores[::-1] if (field := differing(*pair))]
-    losses = [loss for loss in losses if can_explain(trace, verdict, loss.after.origin)]
-    for request, reply in _repeated_and_refused(trace) if losses else ():
+    losses = [loss for loss in losses if can_explain(case.trace, case.verdict, loss.after.origin)]
+    for request, reply in _repeated_and_refused(case) if losses else ():
         for loss in losses:
             if keys := _lost_keys(loss, request, reply):
-                return _describe(loss, keys[0], reply, trace, verdict, source)
-    return _describe(losses[0], None, None, trace, verdict, source) if losses else None
+                return _describe(loss, keys[0], reply, case, source)
+    return _describe(losses[0], None, None, case, source) if losses else None
 
 
-def _repeated_and_refused(trace: RunTrace) -> Iterator[tuple[Message, Message]]:
+def _repeated_and_refused(case: Case) -> Iterator[tuple[Message, Message]]:
     """Finds puts that took effect, as a get shows, but whose retry was refused with the error VERSION.
 
     For each such put, yields (the first request, the reply that refused the retry).
     """
-    requests = list(ClerkRun(trace).all())
+    requests = list(case.clerks.all())
     read = {(get.key, get.value, get.version - 1) for get in requests if not get.is_put}
     firsts: dict[object, Message] = {}
     for attempt in requests:
@@ -84,15 +83,13 @@ def _lost_keys(loss: _Loss, request: Message, reply: Message) -> list[int | str]
     return [key for key in request.body.fields.values() if type(key) in (int, str) and had.get(key) != has.get(key)]
 
 
-def _describe(
-    loss: _Loss, key: object, refusal: Message | None, trace: RunTrace, verdict: Verdict, source: SourceFacts
-) -> Finding:
+def _describe(loss: _Loss, key: object, refusal: Message | None, case: Case, source: SourceFacts) -> Finding:
     field, before, after = loss
     which = f"the snapshot of index {after.log_index}" if after.log_index else "a snapshot"
     text = f"{host_title(after.origin.host)} restored {which} at {seconds(after.origin.at)}"
-    events = _latest(trace, after.origin, ("boot", "snapshot"))
+    events = _latest(case.trace, after.origin, ("boot", "snapshot"))
     if refusal is None:
-        found = difference(field, before.fields[field], after.fields[field], verdict.facts.get("key"))
+        found = difference(field, before.fields[field], after.fields[field], case.facts.get("key"))
         text += f": {found.path} was {found.one} at the snapshot, but {found.other} after restore()"
     else:
         text += ", and then refused a repeated put request that had already taken effect"
@@ -106,31 +103,32 @@ def _describe(
         )
     elif refusal is not None:
         text += f"; restore() did not bring back {field}[{short_repr(key)}]"
-    is_cause = _is_about_the_service(verdict)
+    is_cause = not case.topic.is_of_raft
     return Finding(text, tuple(methods.values()), events, is_cause, names_a_lost_field=is_cause and bool(blind))
 
 
 def diverged_replicas(
-    trace: RunTrace, verdict: Verdict, states: MachineStates, changes: Sequence[Change], source: SourceFacts
+    case: Case, states: MachineStates, changes: Sequence[Change], source: SourceFacts
 ) -> Finding | None:
-    """Finds the lowest log index at which the recorded states of two replicas differ, if that can explain `verdict`.
+    """Finds the lowest log index at which the recorded states of two replicas differ, if that can explain the verdict.
 
     A difference on the server that gave the wrong answer is preferred, and so is one in the verdict's key.
     """
-    differing, accused = _field_finder(states, source), answerers(trace, verdict)
+    trace = case.trace
+    differing, accused = _field_finder(states, source), answerers(trace, case.verdict)
     pairs = [(one, other) for _, (one, *others) in sorted(states.replicas.items()) for other in others]
     for one, other in sorted(pairs, key=lambda pair: accused.isdisjoint(state.origin.host for state in pair)):
         if one.origin.trail == other.origin.trail or not (field := differing(one, other)):
             continue
-        if not can_explain(trace, verdict, one.origin, other.origin):
+        if not can_explain(case.trace, case.verdict, one.origin, other.origin):
             continue
-        found = difference(field, one.fields[field], other.fields[field], verdict.facts.get("key"))
+        found = difference(field, one.fields[field], other.fields[field], case.facts.get("key"))
         fact = "one server had two different states" if one.origin.host == other.origin.host else "replicas differ"
         text = (
             f"{fact} at index {one.log_index}: {found.path} was {found.one} on "
             f"{_incarnation(trace, one.origin)}, but {found.other} on {_incarnation(trace, other.origin)}"
         )
-        return _divergence(text, field, (one, other), trace, changes)._replace(is_cause=_is_about_the_service(verdict))
+        return _divergence(text, field, (one, other), trace, changes)._replace(is_cause=not case.topic.is_of_raft)
     return None
 
 
@@ -161,10 +159,6 @@ def _field_finder(states: MachineStates, source: SourceFacts) -> Callable[[Machi
         return next((name for name, own in fields if other.fields.get(name, own) != own and is_replicated(name)), "")
 
     return differing
-
-
-def _is_about_the_service(verdict: Verdict) -> bool:
-    return verdict.rule not in RULES or not RULES[verdict.rule].part.startswith("2")
 
 
 def _last_change(changes: Sequence[Change], field: str, before: Origin) -> Origin:

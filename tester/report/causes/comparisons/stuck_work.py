@@ -17,7 +17,6 @@ from labrpc.analysis.recording.thread_waits import Wait
 from labrpc.base.code_rules import CALLS_RETURN, ENDS_AFTER_KILL, HANDLERS_RETURN, NO_DEADLOCK, RUN_LIMIT
 from labrpc.base.host_names import group_of, host_title
 from labrpc.base.thread_names import CALL, is_of_the_lab, shown_name
-from labrpc.base.verdict import RULES, Verdict
 from labrpc.wire.codec import Record
 from tester.base.text import listed, seconds
 from tester.judge import graded_rules
@@ -27,11 +26,11 @@ from tester.judge.trace.faults import PAUSE
 from tester.judge.trace.message_text import words
 from tester.judge.trace.payload_decoding import err_of
 from tester.judge.trace.raft_exchanges import VOTE, Append, Vote, pre_vote_term
-from tester.judge.trace.raft_run import RaftRun
-from tester.judge.trace.run_elements import RAFT, Message, Note, RunTrace
+from tester.judge.trace.run_elements import RAFT, Message, Note
+from tester.report.case import Case
 from tester.report.causes.chain import Finding
 from tester.report.causes.comparisons.source_facts import SourceFacts
-from tester.report.state.server_states import ServerStates, standing
+from tester.report.state.server_states import standing
 
 __all__ = ["stuck_work"]
 
@@ -57,17 +56,15 @@ _OF_CALLS = (
 )
 
 
-def stuck_work(
-    trace: RunTrace, verdict: Verdict, waits: Mapping[str, Sequence[Wait]], source: SourceFacts
-) -> Finding | None:
+def stuck_work(case: Case, waits: Mapping[str, Sequence[Wait]], source: SourceFacts) -> Finding | None:
     """Finds where work is stuck. Returns None if the verdict is not about progress, or if nothing looks stuck.
 
     `waits` maps each host to the states of its threads at the end of the run.
     """
-    is_progress = verdict.rule in RULES and RULES[verdict.rule].kind == "progress"
-    if not (is_progress or verdict.breaks(graded_rules.RIGHT_COUNT, ENDS_AFTER_KILL)):
+    verdict = case.verdict
+    if not (case.topic.is_progress or verdict.breaks(graded_rules.RIGHT_COUNT, ENDS_AFTER_KILL)):
         return None
-    end = _EndOfRun(trace, verdict, waits, source)
+    end = _EndOfRun(case, waits, source)
     if verdict.breaks(NO_DEADLOCK, ENDS_AFTER_KILL):
         return next(end.longest_wait(), None)
     steps = [end.not_applied()]
@@ -130,15 +127,13 @@ class _Answer(NamedTuple):
 class _EndOfRun:
     """The state in which the run ended. Each public method examines one stage, and yields its best finding first."""
 
-    def __init__(
-        self, trace: RunTrace, verdict: Verdict, waits: Mapping[str, Sequence[Wait]], source: SourceFacts
-    ) -> None:
-        self._trace = trace
-        self._verdict = verdict
+    def __init__(self, case: Case, waits: Mapping[str, Sequence[Wait]], source: SourceFacts) -> None:
+        self._trace = trace = case.trace
+        self._verdict = verdict = case.verdict
         self._waits = waits
         self._source = source
-        self._states = ServerStates(trace)
-        self._run = RaftRun(trace)
+        self._states = case.states
+        self._run = case
         # These two are inferred from messages. They choose what to examine, and are never told as a state.
         self._roles = {span.lane: span for span in trace.roles}
         self._progress = {progress.lane: progress for progress in trace.progress}

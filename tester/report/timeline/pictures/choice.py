@@ -2,18 +2,12 @@
 
 from __future__ import annotations
 
-from labrpc.base.code_rules import ENDS_AFTER_KILL, IS_IMPLEMENTED
 from labrpc.base.verdict import Verdict
-from tester.judge.convergence import CONVERGES
-from tester.judge.data_races import NO_RACE
-from tester.judge.following import CONSISTENCY_CHECK, FOLLOWS
-from tester.judge.graded_rules import FEW_RPCS
-from tester.judge.progress import APPLIED_IN_TIME
 from tester.judge.trace.run_elements import RunTrace
 from tester.report.story.events import Story
 from tester.report.subjects.choice import subject_of
 from tester.report.subjects.subject import Subject
-from tester.report.timeline.pictures.log_rows import is_about_the_disk, restarted_copy
+from tester.report.timeline.pictures.log_rows import restarted_copy
 from tester.report.timeline.pictures.logs import logs_picture
 from tester.report.timeline.pictures.operations import operations_picture
 from tester.report.timeline.pictures.picture import Picture, Scene
@@ -29,24 +23,22 @@ def picture_of(
 
     Returns None if no state explains the failure, as for a double vote, an exception or a data race.
     """
-    if verdict.breaks(NO_RACE, IS_IMPLEMENTED, ENDS_AFTER_KILL):
-        return None
     failure_times = [event.at for event in story.events if event.is_failure] if story else []
     scene = Scene(trace, verdict, max(failure_times, default=None))
+    if scene.topic.failure == "code alone":
+        return None
     if restarted_copy(scene) is not None:
         return logs_picture(scene)
-    if subject := subject or subject_of(trace, verdict):
+    if subject := subject or subject_of(scene):
         if table := subject.table():
             return table_picture(table)
         if subject.is_concise:  # the operations would only repeat the diagram
             return None
-    if not is_about_the_disk(scene) and (picture := operations_picture(scene)):
+    if scene.topic.picture != "disk" and (picture := operations_picture(scene)):
         return picture
     return logs_picture(scene) if trace.has_raft and _is_about_logs(scene) else None
 
 
 def _is_about_logs(scene: Scene) -> bool:
-    if scene.verdict.breaks(APPLIED_IN_TIME, CONVERGES, CONSISTENCY_CHECK, FOLLOWS, FEW_RPCS):
-        return True
     is_of_a_start = any(call.name == "start" and call.end is not None for call in scene.named_calls)
-    return scene.verdict.index is not None or is_of_a_start
+    return scene.topic.picture == "logs" or scene.verdict.index is not None or is_of_a_start

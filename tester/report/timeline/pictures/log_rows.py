@@ -17,8 +17,6 @@ from tester.judge.applied_commands import SAME_COMMAND, SNAPSHOT_STATE
 from tester.judge.commitment import ON_A_MAJORITY, OWN_TERM
 from tester.judge.following import KEEPS_ACKNOWLEDGED, KEEPS_ITS_LOG
 from tester.judge.log_matching import TERMS_RISE
-from tester.judge.recoverable import OF_SAVES
-from tester.judge.saved_first import EVERY_TERM_SAVED
 from tester.judge.trace.message_text import words
 from tester.judge.trace.raft_exchanges import Append, Vote
 from tester.judge.trace.run_elements import Note
@@ -26,7 +24,7 @@ from tester.judge.trace.snapshot_sources import SnapshotSource
 from tester.judge.up_to_date import OFFERS_ITS_LOG, UP_TO_DATE
 from tester.report.timeline.pictures.picture import Scene
 
-__all__ = ["LACKING", "LogRow", "is_about_the_disk", "observed_rows", "restarted_copy", "rows_by_messages"]
+__all__ = ["LACKING", "LogRow", "observed_rows", "restarted_copy", "rows_by_messages"]
 
 LACKING = -1
 """In place of a term: the log ends before this entry, which the verdict says it must have."""
@@ -80,13 +78,9 @@ def observed_rows(scene: Scene) -> list[LogRow]:
     return rows
 
 
-def is_about_the_disk(scene: Scene) -> bool:
-    return scene.verdict.breaks(*OF_SAVES, EVERY_TERM_SAVED)
-
-
 def restarted_copy(scene: Scene) -> ServerState | None:
     """Returns the state of the copy that the judge started from the accused server's disk to reach its verdict."""
-    if not is_about_the_disk(scene):
+    if scene.topic.picture != "disk":
         return None
     copies = (copy for copy in scene.trace.restarted_copies if copy.host == scene.host and copy.at >= scene.moment)
     return next((copy for copy in copies if copy.term is not None or copy.log is not None), None)
@@ -171,7 +165,7 @@ def _joined(*phrases: str) -> str:
 def _note(scene: Scene, server: str) -> str:
     """Says what `server` did for the verdict, or else its role."""
     verdict, standing = scene.verdict, scene.standing(server, scene.moment)
-    if is_about_the_disk(scene):
+    if scene.topic.picture == "disk":
         return _joined(standing, scene.states.at(server, scene.moment).vote if server == scene.host else "")
     if verdict.breaks(UP_TO_DATE, OFFERS_ITS_LOG):
         return _in_the_election(scene, server) or standing
@@ -187,7 +181,7 @@ def _deed(scene: Scene, server: str) -> str:
     verdict = scene.verdict
     if verdict.breaks(ON_A_MAJORITY, OWN_TERM):
         return f"applied index {scene.index}" if server == scene.host else ""
-    if not scene.is_about_safety and (refusals := _refusals(_answered_by(scene, server))):
+    if not scene.topic.is_safety and (refusals := _refusals(_answered_by(scene, server))):
         return refusals
     is_bystander = bool(scene.host) and server not in verdict.hosts
     if is_bystander or verdict.breaks(TERMS_RISE):

@@ -11,12 +11,12 @@ from typing import NamedTuple
 from rich.text import Text
 
 from labrpc.base.host_names import group_of, is_clerk
-from labrpc.base.verdict import RULES, Verdict
+from labrpc.base.verdict import Verdict
 from labrpc.virtual.untrusted_child import harmless
 from tester.judge.trace.faults import Blocks
 from tester.judge.trace.run_elements import Band, RunTrace
-from tester.report.clues.clue import JudgedRun
-from tester.report.state.server_states import ServerStates, standing
+from tester.report.case import Case
+from tester.report.state.server_states import standing
 
 __all__ = ["INDENT", "WIDTH", "WRONG", "Picture", "Scene", "wrapped"]
 
@@ -44,13 +44,12 @@ def wrapped(text: str, style: str = "", *, first: str = "") -> list[Text]:
     return [Text(line.replace("\N{NBSP}", " "), style) for line in lines]
 
 
-class Scene(JudgedRun):
+class Scene(Case):
     """A failed run. `moment` is the time of the failure, in ns."""
 
     def __init__(self, trace: RunTrace, verdict: Verdict, moment: int | None = None) -> None:
         super().__init__(trace, verdict)
         self.moment = trace.end if moment is None else moment
-        self.states = ServerStates(trace)
 
     @cached_property
     def cast(self) -> list[str]:
@@ -58,10 +57,6 @@ class Scene(JudgedRun):
         named = [host for host in self.verdict.hosts if not is_clerk(host)] or self.servers[-1:]
         group = str(self.facts.get("group") or "".join(map(group_of, named[:1])))
         return [server for server in self.servers if group_of(server) == group]
-
-    @property
-    def is_about_safety(self) -> bool:
-        return self.verdict.rule in RULES and RULES[self.verdict.rule].kind == "safety"
 
     def is_down(self, server: str, at: int) -> bool:
         spans = [span for span in self.roles_of(server) if span.start <= at]

@@ -49,7 +49,7 @@ def session(pytester):
     [
         ("labrpc.analysis.recording.fields.Fields.update", "the code that led to the failure", "timeline.html"),
         ("tester.report.causes.find_causes.backward_slice", "the code that led to the failure", "timeline.html"),
-        ("tester.report.failures.report.find_clues", "the clues", FIRST_CALL),
+        ("tester.report.failures.report.clues_of", "the clues", FIRST_CALL),
         ("tester.report.failures.report.relevant_remarks", "the clues", "What happened"),
         ("tester.report.failures.report.story_of", "the sequence diagram", FIRST_CALL),
         ("tester.report.failures.report_sections.diagram_lines", "the sequence diagram", FIRST_CALL),

@@ -20,6 +20,7 @@ from tester.judge.elections import ONE_VOTE
 from tester.judge.following import KEEPS_ITS_LOG
 from tester.judge.graded_rules import STEADY_TERM
 from tester.judge.trace.journal_reader import read
+from tester.report.case import Case
 from tester.report.clues import (
     answering,
     committing,
@@ -32,7 +33,7 @@ from tester.report.clues import (
     voting,
     waiting,
 )
-from tester.report.clues.clue import Finder, JudgedRun
+from tester.report.clues.clue import Finder
 from tests.harness.conftest import ROOT
 from tests.harness.journals import MS, journal_of, sent
 from tests.harness.verdicts import golden
@@ -75,9 +76,7 @@ class Story:
         self.add(Returned, clerk, number, encode(None))
 
     def clues(self, finder: Finder, verdict: Verdict | None = None) -> list[str]:
-        return [
-            clue.text for clue in finder.search(JudgedRun(read(self.events), verdict or CALLS_RETURN.broken("", "c0")))
-        ]
+        return [clue.text for clue in finder.search(Case(read(self.events), verdict or CALLS_RETURN.broken("", "c0")))]
 
 
 VOTE, APPEND = "Raft.request_vote", "Raft.append_entries"

@@ -14,7 +14,7 @@ from tester.judge.graded_rules import SENDS_AGAIN
 from tester.judge.linearizability import LINEARIZABLE
 from tester.judge.log_matching import TERMS_RISE
 from tester.judge.progress import LEADER_IN_TIME
-from tester.report.clues.clue import JudgedRun
+from tester.report.case import Case
 from tester.report.clues.find_clues import FINDERS, find_clues
 from tester.report.failures.evidence import Evidence
 from tester.report.failures.report import Report
@@ -139,7 +139,7 @@ def test_runs_of_correct_solutions_have_no_clue(design, test, tmp_path):
     found = next(each for each in correct_designs.load_all(ROOT) if each.name == design)
     with attempt(graded_test(test), Run(1, Options(solution=plant(found, tmp_path)))) as made:
         assert made.error is None
-        run = JudgedRun(Evidence(made.run, None, test).trace, ONE_HOLDER.broken(""))
+        run = Case(Evidence(made.run, None, test).trace, ONE_HOLDER.broken(""))
         # The other finders only describe what their verdict has found.
         rules = {SENDS_AGAIN, TERMS_RISE, LINEARIZABLE, ONE_HOLDER, ASSERTION}
         finders = [find for find in FINDERS["raft"] if rules.intersection(find.rules)]

@@ -22,9 +22,10 @@ from tester.judge.linearizability import LINEARIZABLE
 from tester.judge.progress import APPLIED_IN_TIME, LEADER_IN_TIME
 from tester.judge.trace.journal_reader import read
 from tester.judge.up_to_date import OFFERS_ITS_LOG
+from tester.report.case import Case
 from tester.report.clues.answering import refusal_forgotten
 from tester.report.clues.breaches import breach_clues
-from tester.report.clues.clue import Clue, Finder, JudgedRun, explains
+from tester.report.clues.clue import Clue, Finder, explains
 from tester.report.clues.find_clues import FINDERS, find_clues
 from tester.report.clues.racing import relevant_races
 from tester.report.clues.relevance import Relevance
@@ -66,8 +67,8 @@ def shown(story: Story, verdict: Verdict) -> list[int]:
     return [clue.orders[0] for clue in find_clues(read(story.events), verdict, "raft")]
 
 
-def judged(story: Story, verdict: Verdict) -> JudgedRun:
-    return JudgedRun(read(story.events), verdict)
+def judged(story: Story, verdict: Verdict) -> Case:
+    return Case(read(story.events), verdict)
 
 
 def test_every_finder_declares_its_rules_and_is_used():

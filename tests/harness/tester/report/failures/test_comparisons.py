@@ -25,6 +25,7 @@ from tester.judge.recoverable import RECOVERABLE
 from tester.judge.saved_first import VOTE_SAVED
 from tester.judge.trace.journal_reader import read
 from tester.judge.trace.source_lines import SourceLines
+from tester.report.case import Case
 from tester.report.causes.comparisons.compare import compare
 from tester.report.causes.comparisons.differences import difference
 from tester.report.causes.comparisons.source_facts import SourceFacts
@@ -60,7 +61,7 @@ def compared(solution, test):
     with attempt(graded_test(test), Run(1, Options(solution=solution), plan=plan)) as made:
         assert made.error is None
         trace, recorder = Evidence(made.run, None, test).trace, made.run.code_recorder
-        return compare(trace, VOTE_SAVED.broken("", *trace.servers), recorder), recorder.observations
+        return compare(Case(trace, VOTE_SAVED.broken("", *trace.servers)), recorder), recorder.observations
 
 
 @pytest.mark.parametrize(
@@ -108,7 +109,7 @@ def test_wrong_state_is_shown_only_on_the_verdicts_servers_and_before_the_failur
         trace.servers.append("idle")
 
         def servers_shown(*hosts, **facts):
-            findings = compare(trace, LINEARIZABLE.broken("", *hosts, **facts), recorder)
+            findings = compare(Case(trace, LINEARIZABLE.broken("", *hosts, **facts)), recorder)
             return {origin.host for finding in findings for origin in finding.origins}
 
         assert servers_shown()
@@ -149,7 +150,7 @@ def test_two_states_of_one_server_are_not_called_replicas(tmp_path):
         for states in run.code_recorder.observations.machines.replicas.values():
             states[:] = [state for state in states if state.origin.host == states[0].origin.host]
         trace = read(run.clusters[0].journal)
-        [finding] = compare(trace, VOTE_SAVED.broken("", *trace.servers), run.code_recorder)
+        [finding] = compare(Case(trace, VOTE_SAVED.broken("", *trace.servers)), run.code_recorder)
     golden(finding.text)
 
 
@@ -206,7 +207,7 @@ def test_a_loss_long_before_the_failure_does_not_replace_the_code(tmp_path):
         recorder = second_run(made).recorder
         evidence = Evidence(made.run, made.error, "", recorder=recorder)
         late = dataclasses.replace(evidence.trace, end=evidence.trace.end + 14 * 10**9)
-        soon, later = (find_causes(trace, evidence.verdict, (), recorder) for trace in (evidence.trace, late))
+        soon, later = (find_causes(Case(trace, evidence.verdict), (), recorder) for trace in (evidence.trace, late))
     assert soon.findings[0].text == later.findings[0].text
     assert (soon.chain[0].name, later.chain[0].event) == ("__init__", evidence.verdict.blamed_event)
 

@@ -11,6 +11,7 @@ from tester.judge.elections import ONE_VOTE
 from tester.judge.trace import faults as fault_table
 from tester.judge.trace.faults import Blocks, Fault
 from tester.judge.trace.journal_reader import read
+from tester.report.case import Case
 from tester.report.causes.lasting_faults import obstacle
 from tester.report.story.events import Shape
 from tester.report.story.listing import listing_of
@@ -53,9 +54,9 @@ def run_with(events):
     ids=["disconnected", "replies", "paused", "down", "other side", "minority", "a call on a server"],
 )
 def test_the_fault_that_cuts_off_the_awaited_server_is_named(host, events):
-    golden(obstacle(run_with(events), CALLS_RETURN.broken("", host)))
-    assert not obstacle(run_with(events), ONE_VOTE.broken("", host)), "no wait breaks a safety rule"
-    assert not obstacle(run_with(events), CALLS_RETURN.broken("", "0")), "the verdict is about another host"
+    golden(obstacle(Case(run_with(events), CALLS_RETURN.broken("", host))))
+    assert not obstacle(Case(run_with(events), ONE_VOTE.broken("", host))), "no wait breaks a safety rule"
+    assert not obstacle(Case(run_with(events), CALLS_RETURN.broken("", "0"))), "the verdict is about another host"
 
 
 @pytest.mark.parametrize(
@@ -64,7 +65,7 @@ def test_the_fault_that_cuts_off_the_awaited_server_is_named(host, events):
     ids=["a follower", "over", "majority", "another server's replies"],
 )
 def test_a_fault_that_is_not_in_the_way_is_no_obstacle(events):
-    assert not obstacle(run_with(events), CALLS_RETURN.broken("", "c0"))
+    assert not obstacle(Case(run_with(events), CALLS_RETURN.broken("", "c0")))
 
 
 def test_a_listing_of_a_later_time_begins_with_the_faults_in_force():
@@ -95,6 +96,6 @@ def test_a_new_kind_of_fault_reaches_the_reports_by_declaring_what_it_blocks(mon
     trace = run_with(faults(f"jam {detail}"))
     verdict = CALLS_RETURN.broken("", "c0")
 
-    assert obstacle(trace, verdict).partition("0.100 s ")[2] == cause
+    assert obstacle(Case(trace, verdict)).partition("0.100 s ")[2] == cause
     assert Scene(trace, verdict).standing("1", trace.end) == label
     assert jam.is_in_stories == bool(cause)

@@ -21,6 +21,7 @@ from tester.engine.attempt import attempt
 from tester.engine.graded import graded_test
 from tester.judge.linearizability import LINEARIZABLE
 from tester.judge.progress import LEADER_IN_TIME
+from tester.report.case import Case
 from tester.report.causes.chain import ChainLine, Finding, Link
 from tester.report.causes.find_causes import Causes
 from tester.report.causes.influence import Influence
@@ -57,7 +58,7 @@ def texts(report, columns=110, **causes):
     """The short report and the whole one."""
     made_up = Causes(**causes, brief_chain=causes.get("chain", ()))
     remarks = relevant_remarks(report.verdict, made_up, report.races, report.last_warnings)
-    story = story_of(report.trace, report.verdict, made_up, remarks.events)
+    story = story_of(Case(report.trace, report.verdict), made_up, remarks.events)
     report = replace(report, causes=made_up, remarks=remarks, story=story)
     return [render(report, place="test.py:1", columns=columns) for render in (short_report, report_text)]
 
@@ -232,11 +233,11 @@ def test_a_wrong_result_of_a_store_is_shown_in_operations_also_in_those_after_it
     early, late = calls[len(calls) // 3], calls[-1]
 
     verdict = LINEARIZABLE.broken("", early.host, events=(early.end_order, late.end_order), returned_ns=early.end)
-    story = story_of(trace, verdict)
+    story = story_of(Case(trace, verdict))
     assert not re.search(r"\d (append|commits|vote|heartbeat)", "\n".join(told(story)))
     assert {early.end, late.end} <= {event.at for event in story.events if event.kind == Kind.ACTION}
 
     verdict = LINEARIZABLE.broken("", late.host, index=1, events=[late.end_order])
-    assert [event.at for event in story_of(trace, verdict).events if event.is_failure] == [late.end]
+    assert [event.at for event in story_of(Case(trace, verdict)).events if event.is_failure] == [late.end]
     picture = picture_of(trace, verdict)
     assert picture is None or "logs" not in picture.title.lower()

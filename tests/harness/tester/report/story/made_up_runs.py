@@ -5,6 +5,7 @@ from __future__ import annotations
 from labrpc.wire.codec import Record, encode
 from labrpc.wire.journal import Applied, Controlled, Dropped, Faulted, Returned
 from tester.judge.trace.journal_reader import read
+from tester.report.case import Case
 from tester.report.story.selection import story_of
 from tests.harness.journals import sent
 from tests.harness.tester.report.clues import test_claims
@@ -55,7 +56,7 @@ class MadeUpRun(test_claims.Story):
         self.add(Returned, host, call, encode(result))
 
     def story(self, verdict, *more):
-        return story_of(read(self.events), verdict, *more)
+        return story_of(Case(read(self.events), verdict), *more)
 
 
 def told(story) -> list[str]:

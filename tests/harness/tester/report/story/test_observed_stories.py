@@ -10,6 +10,7 @@ from labrpc.wire.journal import Delivered, Saved, Saving, Stopped
 from tester.judge.progress import SAME_TERM
 from tester.judge.saved_first import VOTE_SAVED
 from tester.judge.trace.journal_reader import read
+from tester.report.case import Case
 from tester.report.state.server_states import add_recording
 from tester.report.story.events import Kind, Lane, Shape, Story
 from tester.report.story.listing import listing_of
@@ -38,7 +39,7 @@ class RecordedRun(MadeUpRun):
     def recorded_story(self):
         trace = read(self.events)
         add_recording(trace, self.recording)
-        return story_of(trace, ASSERTION.broken("", 0, events=self.named_events))
+        return story_of(Case(trace, ASSERTION.broken("", 0, events=self.named_events)))
 
 
 def test_a_leader_that_ignores_a_newer_term_keeps_its_lane():

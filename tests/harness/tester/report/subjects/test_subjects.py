@@ -9,6 +9,7 @@ import pytest
 
 from labrpc import Configuration
 from tester.clusters.shard_cluster import described
+from tester.report.case import Case
 from tester.report.story.events import Kind, Story
 from tester.report.story.selection import story_of
 from tester.report.subjects.configuration import configurations_in
@@ -79,7 +80,7 @@ def test_a_lost_write_leads_to_the_clerk_that_resolved_the_lock(report_of):
     assert any('"KV.decide"' in line.text for line in report.causes.brief_chain[0].lines)
     assert [row for row in report.story.events if row.kind == Kind.CHANGE and row.call]
     # Neither the story nor its lanes need a recording, and they survive being saved.
-    story = msgspec.json.decode(msgspec.json.encode(story_of(report.trace, report.verdict)), type=Story)
+    story = msgspec.json.decode(msgspec.json.encode(story_of(Case(report.trace, report.verdict))), type=Story)
     assert resolver in [row.host for row in rows_with(story, "finish")]
     assert [column.title for column in Layout(story, 7).columns if column.is_a_group] == ["group 1", "group 2"]
 

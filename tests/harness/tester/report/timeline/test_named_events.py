@@ -13,6 +13,7 @@ from tester.judge.linearizability import refutation_of, time_of_failure
 from tester.judge.shard_rules import NO_LOST_PUT
 from tester.judge.trace.journal_reader import read
 from tester.porcupine import KvInput, KvOutput, Operation, kv_model
+from tester.report.case import Case
 from tester.report.causes.lock_holds import holds_of
 from tester.report.story.listing import listing_of
 from tester.report.story.selection import story_of
@@ -66,7 +67,7 @@ def stale(events: list[Any]):
 
 
 def test_the_operations_that_a_verdict_names_are_told_and_the_others_folded():
-    story = story_of(read(GETS), stale(GETS))
+    story = story_of(Case(read(GETS), stale(GETS)))
     assert told(story) == [
         "c1 put('k', '1', 1) returns OK",
         "0.6 s later",
@@ -86,7 +87,7 @@ def test_a_lock_s_holder_and_who_wrote_over_it_are_told():
     journal.listeners.append(rules.observe)
     for event in LOCKS:
         journal.append(event)
-    story = story_of(read(LOCKS), rules.lock_taken("", "c0", "l", "c1"))
+    story = story_of(Case(read(LOCKS), rules.lock_taken("", "c0", "l", "c1")))
     assert [line.removeprefix("x ") for line in told(story) if "acquire" in line or "'', 3" in line] == [
         "c0 acquire('l') returns",
         "c1>0 put('l', '', 3)",
@@ -119,7 +120,7 @@ def test_the_answer_of_a_group_that_a_verdict_blames_is_shown_and_marked():
     )
     verdict = NO_LOST_PUT.broken("", "2.0", "c1", events=[read(run).messages[4].order])
 
-    for story in story_of(read(run), verdict), listing_of(read(run), verdict=verdict):
+    for story in story_of(Case(read(run), verdict)), listing_of(read(run), verdict=verdict):
         [marked] = [event for event in story.events if event.is_failure]
         assert (marked.at, marked.hosts, marked.text) == (22 * MS, ("2.0", "c1"), "NO_KEY (sent)")
 
