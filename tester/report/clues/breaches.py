@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Mapping
-from dataclasses import dataclass
 from itertools import islice
 
 from labrpc.base.code_rules import CALLS_RETURN, THREADS_SURVIVE
@@ -24,7 +23,7 @@ from tester.report.clues.clue import Clue
 from tester.report.clues.relevance import Relevance
 from tester.report.topics import DIVERGED, FALSE_LEADER, NO_LEADER, STALLED, UNSPECIFIED, WRONG_RESULT
 
-__all__ = ["Breach", "breach_clues", "can_explain"]
+__all__ = ["breach_clues", "can_explain"]
 
 _OF_A_VOTE = ONE_VOTE, VOTE_STAYS, VOTE_SAVED, OWN_VOTE_SAVED, RECOVERABLE, *FALSE_LEADER, *UNSPECIFIED
 """A lost vote makes logs diverge only by way of two leaders in one term, and the judge reports those first."""
@@ -59,13 +58,6 @@ def _explained_rules(warning: Verdict, verdict: Verdict) -> tuple[Rule | str, ..
     return _EXPLAINS.get(str(warning.facts.get("variable", warning.rule)), ())
 
 
-@dataclass(frozen=True)
-class Breach(Clue):
-    """A breach as a clue. It is shown instead of `warning`, which is about the first breach of the same kind."""
-
-    warning: str = ""
-
-
 def breach_clues(run: Case, journal: Iterable[Event], warned: Iterable[Verdict]) -> list[Clue]:
     """Returns the latest breach in `journal` that is relevant to the verdict, if any. The others remain warnings.
 
@@ -90,9 +82,9 @@ def _start_of_the_term(run: Case) -> int:
     return next((message.order for message in messages if message.sender_term >= run.term), 0)
 
 
-def _breaches_at(lines: Mapping[str, Verdict], journal: Iterable[Event]) -> Iterator[Breach]:
+def _breaches_at(lines: Mapping[str, Verdict], journal: Iterable[Event]) -> Iterator[Clue]:
     for order, event in enumerate(journal, 1):
         if type(event) is Reported and event.kind == "breach" and event.site in lines:
             text = f"{host_title(event.host)} at {seconds(event.at)}: {event.text} at {event.site}"
             text += ", which Figure 2 does not allow"
-            yield Breach(text, (order,), (event.host,), place=event.site, warning=lines[event.site].text)
+            yield Clue(text, (order,), (event.host,), place=event.site, warning=lines[event.site].text)

@@ -22,6 +22,7 @@ class Clue:
         key: the key of the store that the fact is about, if any.
         place: the `file:line` of the code that the text names, if any.
         indices: the log indices that the fact can affect. By default it can affect all.
+        warning: the text of a warning about the same mistake, which the clue replaces.
     """
 
     text: str
@@ -30,6 +31,7 @@ class Clue:
     key: str | None = None
     place: str = ""
     indices: range = range(sys.maxsize)
+    warning: str = ""
 
 
 Search = Callable[[Case], Iterator[Clue]]

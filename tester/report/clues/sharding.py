@@ -15,7 +15,6 @@ from tester.judge.trace.message_text import request_text
 from tester.judge.trace.payload_decoding import err_of
 from tester.judge.trace.run_elements import Message
 from tester.report.case import Case
-from tester.report.clues.breaches import Breach
 from tester.report.clues.clue import Clue, explains
 
 __all__ = ["harmful_replies", "what_it_keeps_asking"]
@@ -86,4 +85,4 @@ def harmful_replies(verdict: Verdict, waived: Mapping[str, Verdict], texts: Mapp
     causes += [wrong_ok] if wrong_ok and wrong_ok.facts["shard"] == verdict.facts.get("shard") else []
     for cause in causes:
         earlier = [event for event in cause.events if event != cause.blamed_event]
-        yield Breach(texts[cause.rule], (cause.blamed_event, *earlier), cause.hosts, warning=cause.text)
+        yield Clue(texts[cause.rule], (cause.blamed_event, *earlier), cause.hosts, warning=cause.text)

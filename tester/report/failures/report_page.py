@@ -15,8 +15,9 @@ __all__ = ["page_cause", "report_page"]
 def page_cause(report: Report) -> PageCause:
     """Returns the cause. As in the terminal, a fault in the way and an unnoticed exception precede the other clues."""
     cause = PageCause.of(report.causes, report.races, report.story)
-    clues = [*filter(None, (report.obstacle, report.unretrieved)), *cause.clues]
-    return replace(cause, clues=clues, best_remark=next(iter(report.remarks.titled()), None))
+    clues = [*(remark.text for remark in report.obstacles), *cause.clues]
+    best_remark = next(((remark.title, remark.text) for remark in report.remarks), None)
+    return replace(cause, clues=clues, best_remark=best_remark)
 
 
 def report_page(report: Report, title: str | None = None, *, has_history_page: bool = False) -> str:

@@ -41,7 +41,7 @@ def report_text(
     if report.trace is not None:
         facts.append(("journal", f"{report.events} events, hash {report.journal_hash}"))
     sections = [
-        parts.box([*parts.more(), *parts.obstacles()]),
+        parts.box(parts.more()),
         [parts.names.in_line(line) for line in _remarks(report)],
         parts.story(),
         parts.picture(),

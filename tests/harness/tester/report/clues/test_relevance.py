@@ -27,10 +27,10 @@ from tester.report.clues.answering import refusal_forgotten
 from tester.report.clues.breaches import breach_clues
 from tester.report.clues.clue import Clue, Finder, explains
 from tester.report.clues.find_clues import FINDERS, find_clues
-from tester.report.clues.racing import relevant_races
 from tester.report.clues.relevance import Relevance
 from tester.report.clues.sharding import what_it_keeps_asking
 from tester.report.failures.evidence import Evidence
+from tester.report.failures.relevant_races import relevant_races
 from tester.report.failures.report import Report
 from tester.report.failures.report_text import report_text
 from tests.harness.tester.report.clues.test_claims import APPEND, VOTE, Story, append, vote

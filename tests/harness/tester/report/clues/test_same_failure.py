@@ -21,10 +21,10 @@ from tester.report.causes.find_causes import Causes
 from tester.report.causes.influence import Influence
 from tester.report.clues.breaches import can_explain
 from tester.report.clues.clue import Clue
-from tester.report.clues.racing import relevant_races
 from tester.report.clues.refusing import conflict_kept
 from tester.report.clues.relevance import Relevance
-from tester.report.failures.relevant_remarks import relevant_remarks
+from tester.report.failures.relevant_races import relevant_races
+from tester.report.failures.remarks import relevant_remarks
 from tests.harness.tester.report.clues.test_claims import APPEND, Story, append
 from tests.harness.tester.report.clues.test_relevance import INSTALL, apply, judged, snapshot
 
@@ -103,7 +103,7 @@ def test_a_race_is_a_clue_only_if_the_failure_depends_directly_on_its_access(cau
 
     def is_a_clue_if_it_depends_on(host, site):
         dependent = causes._replace(influences=[Influence(host, frozenset({site}))])
-        return bool(relevant_remarks(THREADS_SURVIVE.broken("", "0"), dependent, [race], ()).races)
+        return bool(relevant_remarks(THREADS_SURVIVE.broken("", "0"), dependent, [race], ()))
 
     assert is_a_clue_if_it_depends_on("0", unlocked.site) == is_clue
     assert not is_a_clue_if_it_depends_on("1", unlocked.site)
@@ -116,7 +116,7 @@ def test_a_read_without_the_lock_in_a_later_call_is_a_clue_if_that_call_has_acte
     race = Race("Raft.state", unlocked, Access("raft/raft.py", 40, "", True, ("mu",)), host="0")
     influences = [Influence("0", frozenset({unlocked.site}))]
     causes = Causes(brief_chain=[SENDS, BEATS._replace(event=event)], influences=influences)
-    assert bool(relevant_remarks(ONE_VOTE.broken("", "0"), causes, [race], ()).races) == bool(event)
+    assert bool(relevant_remarks(ONE_VOTE.broken("", "0"), causes, [race], ())) == bool(event)
 
 
 @pytest.mark.parametrize(

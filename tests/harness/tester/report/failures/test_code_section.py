@@ -81,7 +81,7 @@ def test_a_marked_write_that_a_clue_names_has_only_one_row(tmp_path):
     solution = plant_mutant("vote-taken-back-when-the-leader-speaks", tmp_path / "mine")
 
     with failure_of(solution, "test_many_elections", 4) as run:
-        clues, story = run.report.remarks.clues, run.report.story
+        clues, story = run.report.causes.clues, run.report.story
 
     assert "voted_for changed" in clues[0].text
     assert [row.text for row in story.events if "voted_for" in row.text] == ["voted_for = None"]

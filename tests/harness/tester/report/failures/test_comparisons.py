@@ -261,5 +261,6 @@ def test_a_probe_names_last_applied_only_if_it_lies_before_the_restored_log(muta
     report = report_of(plant_mutant(mutant, tmp_path), test)
 
     assert report.verdict.breaks(RECOVERABLE)
-    assert any("last_applied" in finding.text for finding in report.remarks.findings) == names_last_applied
-    golden("\n".join([report.verdict.text, *(finding.text for finding in report.remarks.findings)]))
+    findings = [remark.text for remark in report.remarks if remark.title == "found"]
+    assert any("last_applied" in finding for finding in findings) == names_last_applied
+    golden("\n".join([report.verdict.text, *findings]))

@@ -8,6 +8,7 @@ from labrpc.hosts.code.project import Project
 from tester.clusters.own_cluster import ClassCluster
 from tester.clusters.run import Options, Run
 from tester.engine.attempt import attempt
+from tester.judge.data_races import describe
 from tester.report.failures.evidence import Evidence
 from tester.report.failures.report import Report
 from tester.report.failures.second_run import second_run
@@ -43,6 +44,10 @@ class Client:
 """
 
 
+def remarked_races(report):
+    return [race for race in report.races if any(remark.text == describe(race) for remark in report.remarks)]
+
+
 class WrongTotal:
     name = "test_wrong_total"
 
@@ -62,8 +67,8 @@ def test_a_racing_count_of_calls_is_no_clue_and_does_not_hide_the_racing_store(g
         report = Report.of(Evidence(made.run, made.error, "", recorder=second.recorder), races=second.races)
 
     assert [race.variable for race in report.races] == [listed]
-    assert [race.variable for race in report.remarks.races] == clues
-    for race in report.remarks.races:
+    assert [race.variable for race in remarked_races(report)] == clues
+    for race in remarked_races(report):
         statements = {COUNTER.splitlines()[access.line - 1].strip() for access in (race.first, race.second)}
         assert statements == {"total = self.total", "self.total = total + amount"}
 
@@ -75,9 +80,9 @@ def test_a_read_that_only_chooses_a_pause_is_no_clue(tmp_path):
     report = of_go_shaped("test_snapshot_install_crash", tmp_path, racing_read, kept_log)
 
     assert [race.variable for race in report.races] == ["Raft.state"]
-    assert report.remarks.races == []
+    assert remarked_races(report) == []
 
 
 def test_a_handler_without_the_lock_is_a_clue(tmp_path):
-    [race] = of_mutant("vote-without-lock", tmp_path).remarks.races
+    [race] = remarked_races(of_mutant("vote-without-lock", tmp_path))
     assert (race.first.locks, race.guard) == ((), "Raft.mu")

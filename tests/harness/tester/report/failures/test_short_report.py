@@ -28,7 +28,7 @@ from tester.report.causes.influence import Influence
 from tester.report.clues.clue import Clue
 from tester.report.failures.evidence import Evidence
 from tester.report.failures.log_lines import ESCAPES
-from tester.report.failures.relevant_remarks import relevant_remarks
+from tester.report.failures.remarks import relevant_remarks, remarked_events
 from tester.report.failures.report import Report
 from tester.report.failures.report_page import report_page
 from tester.report.failures.report_text import report_text
@@ -58,7 +58,7 @@ def texts(report, columns=110, **causes):
     """The short report and the whole one."""
     made_up = Causes(**causes, brief_chain=causes.get("chain", ()))
     remarks = relevant_remarks(report.verdict, made_up, report.races, report.last_warnings)
-    story = story_of(Case(report.trace, report.verdict), made_up, remarks.events)
+    story = story_of(Case(report.trace, report.verdict), made_up, remarked_events(remarks))
     report = replace(report, causes=made_up, remarks=remarks, story=story)
     return [render(report, place="test.py:1", columns=columns) for render in (short_report, report_text)]
 
@@ -218,12 +218,9 @@ def test_a_long_value_is_wrapped_and_not_cut_off(report):
     assert outcome in " ".join(short.split())
 
 
-@pytest.mark.parametrize("is_cause", [False, True])
-def test_a_finding_that_is_the_cause_replaces_the_clues(report, is_cause):
-    short, whole = texts(report, findings=[Finding("a lost field", is_cause=is_cause)], clues=[Clue("a guess", ())])
-    assert ("a lost field" in short, "a guess" in short) == (True, not is_cause)
-    assert "a lost field" in whole
-    assert "a guess" in whole
+def test_a_clue_stands_in_the_box_and_a_finding_below_it(report):
+    short, _ = texts(report, findings=[Finding("a thread waits")], clues=[Clue("a guess", ())])
+    assert re.findall(r"(?m)^(│ |)(clue|found): ", short) == [("│ ", "clue"), ("", "found")]
 
 
 def test_a_wrong_result_of_a_store_is_shown_in_operations_also_in_those_after_it():

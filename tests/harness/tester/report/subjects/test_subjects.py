@@ -66,7 +66,7 @@ def test_an_overwritten_configuration_leads_to_the_controller_that_stored_it(rep
     report = report_of("one-key-published-at-any-version")
 
     [failure] = [row for row in report.story.events if row.is_failure]
-    [writer] = report.remarks.clues[0].hosts
+    [writer] = report.causes.clues[0].hosts
     assert writer != failure.host
     assert hosts_that_ran(report, "self.directory.current().version") == {writer}
     assert not rows_with(report.story, "1 1 1")
@@ -97,7 +97,7 @@ def test_a_long_wait_shows_the_code_of_the_move_before_it(report_of):
 def test_a_clerk_that_waits_for_a_key_is_shown_the_transaction_that_holds_it(report_of):
     report = report_of("locks-wait-for-their-owner")
 
-    holder, waiter = report.remarks.clues[0].hosts
+    holder, waiter = report.causes.clues[0].hosts
     assert waiter == report.verdict.hosts[0] != holder
     assert {row.host for row in rows_with(report.story, "prepare")} == {holder}
 

@@ -12,6 +12,7 @@ from tester.judge.trace.journal_reader import read
 from tester.report.causes.chain import ChainLine, Link
 from tester.report.causes.find_causes import Causes
 from tester.report.failures.folder import kept
+from tester.report.failures.remarks import Remark
 from tester.report.failures.report_page import report_page
 from tester.report.story.events import Kind, Lane, Shape, Story, StoryEvent
 from tester.report.timeline.diagram_layout import Layout
@@ -158,20 +159,21 @@ def test_a_real_failure_opens_on_its_story_with_the_first_call_beside_it(mutant,
 
 def test_the_clues_of_the_terminals_box_stand_below_the_verdict(show, tmp_path):
     with failure_of(plant_mutant("never-maybe", tmp_path / "code"), *CATCHES["never-maybe"]) as failure:
-        report = replace(failure.report, obstacle="server 0 is down", unretrieved="a task raised KeyError")
+        obstacles = [Remark("fault", "server 0 is down"), Remark("clue", "a task raised KeyError")]
+        report = replace(failure.report, obstacles=obstacles)
     page = show(report_page(report))
 
-    assert page.locator("#clues p").all_text_contents()[:2] == [report.obstacle, report.unretrieved]
+    assert page.locator("#clues p").all_text_contents()[:2] == [remark.text for remark in obstacles]
     assert is_in_view(page, "#clues p")
 
 
 @pytest.mark.slow
 def test_a_race_that_is_the_terminals_best_clue_is_not_folded_away(show, tmp_path):
     with failure_of(plant_mutant("vote-without-lock", tmp_path / "code"), *CATCHES["vote-without-lock"]) as failure:
-        report = replace(failure.report, remarks=failure.report.remarks._replace(clues=[], findings=[]))
+        report = replace(failure.report, remarks=[remark for remark in failure.report.remarks if not remark.events])
     page = show(report_page(report))
 
-    title, text = report.remarks.titled()[0]
+    title, text, _ = report.remarks[0]
     assert text.startswith("data race")
     assert page.locator("#best-remark").text_content().startswith(f"{title}: {text}")
     assert is_in_view(page, "#best-remark b")

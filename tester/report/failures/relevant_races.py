@@ -1,4 +1,4 @@
-"""Chooses the data race that is a clue to a failure."""
+"""Chooses the data races that may bear on a failure, and the one that is a clue to it."""
 
 from __future__ import annotations
 
@@ -6,13 +6,31 @@ import re
 from collections.abc import Sequence
 
 from labrpc.wire.races import Access, Race
+from tester.report.case import Case
 from tester.report.causes.chain import Link
 from tester.report.causes.find_causes import Causes
 from tester.report.causes.influence import Influence
+from tester.report.clues.relevance import Relevance
+from tester.report.state.fields import TIMER
 
-__all__ = ["deciding_race"]
+__all__ = ["deciding_race", "relevant_races"]
 
 _NAME = re.compile(r"\w+")
+
+
+def relevant_races(run: Case, races: Sequence[Race], failed_ns: int) -> list[Race]:
+    """Returns the races that were seen before the failure, on a host that the verdict concerns.
+
+    A race can corrupt any state, so it may explain any rule. But Raft is safe whenever its timers fire (§5.6).
+    """
+    relevance = Relevance(run)
+
+    def is_relevant(race: Race) -> bool:
+        if run.topic.is_rafts_safety and TIMER.search(race.variable.rpartition(".")[2]):
+            return False
+        return any(relevance.concerns(host) and at <= failed_ns for host, at in race.seen or [(race.host, 0)])
+
+    return list(filter(is_relevant, races))
 
 
 def deciding_race(causes: Causes, races: Sequence[Race]) -> Race | None:
