@@ -231,12 +231,14 @@ def _default_late_list(
     sources = {_without_revision(source).resolve() for source in options["submissions"] or ()}
     has_own_work = any(place in class_places for source in sources for place in (source, *source.parents))
     is_into_own_results = options["out"] and options["out"].resolve() == _place(table, "results")
+    # The list is about the class. A command that names other work and other results has no use for it.
     if is_complete and not has_own_work and not is_into_own_results:
         warn(err, f"{lists} is ignored, because other work is graded into another folder; to apply it, use --submitted")
         return {}
-    # Nobody has asked for the list, so it may stop only the short command that grades the whole class.
+    # Nobody has asked for the list, so a problem with it may stop only the short command that grades the whole class.
+    # A command that needs no default, or that grades anything but the class's own folders, skips an unusable list.
     is_optional = is_complete or not sources <= class_places
-    if is_optional and len(paths) > 1:
+    if is_optional and len(paths) > 1:  # each part has its own list, but `--submitted` takes only one
         warn(err, f"the late work in {lists} is ignored, because several parts are graded; name one part with --parts")
         return {}
     return {"submitted": _common_path(paths, parts, "--submitted"), _OPTIONAL_LIST: is_optional}

@@ -163,7 +163,8 @@ def _learned_meanings(path: str, values_by_role: Mapping[str, Sequence[Scalar]])
     if usual_values.keys() != {"F", "C", "L"} or usual_values["L"] in (usual_values["F"], usual_values["C"]):
         return {}
     if any(map(role_named, usual_values.values())) and not _is_about_leading(path):
-        return {}  # the values have names, and the requests contradict them
+        # A value such as "follower" names its role, and `_spelled_meanings` has found that the requests contradict it.
+        return {}
     if _is_about_leading(path) and type(usual_values["L"]) is int:
         return {}  # the number of the known leader, which followers have too
     if usual_values["F"] == usual_values["C"]:
