@@ -6,6 +6,7 @@ from collections import defaultdict
 from dataclasses import dataclass, field
 from difflib import SequenceMatcher
 
+from tester.clusters.mapreduce_cluster import TASK_TIMEOUT
 from tester.judge.job_output import ALL_KEYS
 from tester.report.subjects.subject import ServiceCase, Subject
 from tester.report.subjects.traffic import Exchange
@@ -23,6 +24,12 @@ class _Task:
     reads: list[Exchange] = field(default_factory=list)
     report: Exchange | None = None
 
+    @property
+    def marks(self) -> set[str]:
+        """The coordinator's answer and the first input. Two attempts at one task share at least one of these."""
+        answers = [repr(self.assignment.reply.body)] if self.assignment and self.assignment.reply else []
+        return {*answers, *(read.request.body for read in self.reads[:1])}
+
 
 @dataclass(eq=False)
 class _Version:
@@ -34,24 +41,25 @@ class _Version:
 
 
 class File(Subject):
-    """A file is followed back through the storage. If it was never written, the last task to end stands in."""
+    """A file is followed back through the storage. If it was never written, the task that owes it stands in."""
 
     def __init__(self, case: ServiceCase, name: str) -> None:
         super().__init__(case)
         self._tasks: list[_Task] = []
+        self._open_tasks: dict[str, _Task] = defaultdict(lambda: _Task(None))
+        """For each worker, what it has done since its last request to the coordinator."""
         self._versions: dict[str, list[_Version]] = defaultdict(list)
         self._read_the_storage()
-        self._name = name or self._latest_output()
+        self._name = name or self._poorest_output()
         self._lineage = self._versions[self._name][-_MOST_VERSIONS:]
         self._input = self._likeliest_input(self._lineage[-1].task) if self._lineage else None
         if self._input is not None:
             self._lineage[:0] = self._before(self._input)[-_MOST_VERSIONS:]
-        self._stand_in = None if self._lineage else self._likeliest_task()
+        self._stand_in = None if self._lineage else self._lost_task() or self._likeliest_task()
 
     def _read_the_storage(self) -> None:
-        current_tasks: dict[str, _Task] = defaultdict(lambda: _Task(None))
         for exchange in (each for each in self.case.exchanges if each.reply):
-            task = current_tasks[exchange.sender]
+            task = self._open_tasks[exchange.sender]
             match exchange.request.method, exchange.request.body, exchange.reply and exchange.reply.body:
                 case "Storage.read", str(), _:
                     task.reads.append(exchange)
@@ -63,11 +71,13 @@ class File(Subject):
                 case _ if exchange.request.target == "coordinator":
                     task.report = exchange
                     self._tasks.append(task)
-                    current_tasks[exchange.sender] = _Task(exchange)
+                    self._open_tasks[exchange.sender] = _Task(exchange)
 
-    def _latest_output(self) -> str:
-        outputs = (name for name, versions in self._versions.items() if name.startswith("out-") and versions)
-        return max(outputs, key=lambda name: self._versions[name][-1].requests[-1].order, default="")
+    def _poorest_output(self) -> str:
+        """If keys are missing, returns the output whose task has read the fewest files. Among equals, the last wins."""
+        outputs = [versions[-1] for name, versions in self._versions.items() if name.startswith("out-") and versions]
+        outputs.sort(key=lambda output: (-len(output.task.reads), output.requests[-1].order))
+        return outputs[-1].name if outputs else ""
 
     def _before(self, read: Exchange) -> list[_Version]:
         return [version for version in self._versions[read.request.body] if version.requests[-1].order < read.order]
@@ -76,6 +86,15 @@ class File(Subject):
         """Returns the task's read of the file that had been written most often. Among equals, the last one wins."""
         reads = [read for read in reversed(task.reads) if self._before(read)]
         return max(reads, key=lambda read: len(self._before(read)), default=None)
+
+    def _lost_task(self) -> _Task | None:
+        """Returns a task whose worker is overdue, and which no other worker has ended. An answer "wait" is no task."""
+        ended_marks = {mark for task in self._tasks for mark in task.marks}
+        overdue_at = self.case.trace.end - TASK_TIMEOUT * 1e9
+        for task in self._open_tasks.values():
+            if task.assignment and task.assignment.request.sent < overdue_at and ended_marks.isdisjoint(task.marks):
+                return task
+        return None
 
     def _likeliest_task(self) -> _Task | None:
         """Returns the ended task that wrote the most similar name, or else the last one that has reported anything."""
