@@ -112,6 +112,9 @@ def _move_row(rows: Sequence[_Row], subject: Subject) -> StoryEvent:
     steps = [row.exchange for row in rows if row.exchange]
     shard, number = steps[0].asked["shard"], steps[0].asked["number"]
     all_steps = [each for each in subject.case.exchanges if each.move and each.move[2:] == (shard, number)]
+    # A row may show a request to a follower, but the outcome of a step is the leader's answer.
+    answer_by_purpose = {step.purpose: step for step in all_steps if step.is_answered}
+    steps = [step if step.is_answered else answer_by_purpose.get(step.purpose, step) for step in steps]
     outcomes = [*dict.fromkeys(map(_outcome, steps)), *_missing_steps(steps[-1], all_steps)]
     first_event = rows[0].event
     route = _route([step for step in all_steps if step.sender == first_event.host])
