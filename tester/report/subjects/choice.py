@@ -8,6 +8,7 @@ from labrpc import shard_of
 from labrpc.base import code_rules
 from labrpc.base.host_names import group_of, is_clerk
 from tester.judge.graded_rules import JOB_ENDS
+from tester.judge.linearizability import rival_events
 from tester.judge.trace.run_elements import RAFT, STORE, Call
 from tester.report.case import Case
 from tester.report.subjects.configuration import Configuration
@@ -100,4 +101,7 @@ def _calls(run: Case, blamed: Exchange | None) -> list[Call]:
     if not calls and is_clerk(run.host):
         calls = [call for call in run.trace.calls if call.host == run.host and call.order <= run.failed_at][-1:]
     event = run.verdict.blamed_event
+    # Of two results that contradict each other, the earlier one was right until the later operation began.
+    later_rivals = (call for call in calls if call.end_order in rival_events(run.verdict) and call.order > event)
+    event = max((rival.end_order for rival in later_rivals), default=event)
     return sorted(calls, key=lambda call: (event not in (call.order, call.end_order), call.host != run.host))

@@ -136,10 +136,12 @@ def without_leader_search(exchanges: Iterable[Exchange]) -> list[Exchange]:
 
 
 def deciding_exchange(call: Call, exchanges: Iterable[Exchange]) -> Exchange | None:
-    """Returns the exchange on which the outcome of `call` rests. After a refusal, a client only cleans up."""
+    """Returns the exchange on which the outcome of `call` rests."""
     own = [each for each in exchanges if each.call is call]
     answered = [each for each in own if each.is_answered]
+    # A retry replaces the earlier answers to its request. The store of configurations only tells a client whom to ask.
     final_answers = list({each.purpose: each for each in answered if each.group}.values())
+    # After a refusal, a client only cleans up. After WRONG_GROUP, however, it goes on at another group.
     refusals = [each for each in final_answers if each.err not in ("OK", "WRONG_GROUP")]
     if call.name == "commit" and call.end is not None and final_answers and not refusals:
         return final_answers[0]  # it has checked a version, whereas the last request only releases a lock

@@ -81,10 +81,12 @@ class Transaction(Subject):
         return next((call for call in others if ids & self._ids_by_call.get(call.order, set())), None) if ids else None
 
     def touches(self, exchange: Exchange) -> bool:
-        if exchange.move is not None:
+        if exchange.move is not None:  # any key's shard may hold the decision, and must take that along
             return any(exchange.move.shard in map(shard_of, _keys_of(commit)) for commit in self._commits)
-        if not exchange.group or (exchange.err == "WRONG_GROUP" and exchange.call not in self.case.calls):
+        if not exchange.group:  # the store of configurations has no keys of a transaction
             return False
+        if exchange.err == "WRONG_GROUP" and exchange.call not in self.case.calls:
+            return False  # it has changed nothing, and can only explain why its own operation waits or fails
         if exchange.name == "get":  # a read changes nothing, but it may meet a lock and go on to remove it
             return not self._ids.isdisjoint(atoms_of(exchange.answered))
         return self.is_central(exchange) or bool(_addressed_keys(exchange, self._keys))
@@ -97,24 +99,37 @@ class Transaction(Subject):
 
     @property
     def changes(self) -> list[Exchange]:
-        """The changes of the key in question come first, and among them those before the verdict's own request."""
+        """The changes of the key in question come first, and among them those that the verdict's operations made."""
         witness = self.case.witness
         end = witness.order if witness else self.case.trace.events
 
-        def rank(change: Exchange) -> tuple[bool, bool]:
-            is_of_the_key = change.name == "install" if change.move else bool(_addressed_keys(change, self._keys))
-            return not is_of_the_key, change.order >= end
+        def rank(change: Exchange) -> tuple[bool, bool, bool]:
+            is_of_the_verdict = self.is_central(change) or change.call in self.case.calls
+            return not self._changes_the_key(change), not is_of_the_verdict, change.order >= end
 
-        return sorted(super().changes, key=rank)
+        changes = sorted(super().changes, key=rank)
+        blamed_call = self.case.calls[0]
+        if blamed_call.result != "COMMITTED":
+            return changes
+        # A commit that should have been refused went wrong in its first step, which checks the versions and the locks.
+        own_ids = self._ids_by_call.get(blamed_call.order, set())
+        own_changes = [each for each in changes if self._changes_the_key(each) and own_ids & each.atoms]
+        return [*sorted(own_changes, key=lambda each: each.order)[:1], *changes]
+
+    def _changes_the_key(self, change: Exchange) -> bool:
+        if change.move is not None:
+            return change.name == "install" and change.move.shard in self._shards
+        return bool(_addressed_keys(change, self._keys))
 
     def related_to(self, change: Exchange) -> list[Exchange]:
         """Returns the requests of the verdict's other operations, a move of the locks, and the decision."""
         exchanges = self.case.exchanges
         others = [call for call in self.case.calls[1:] if call.name != "commit" or self.case.calls[0].name != "get"]
         requests = [deciding_exchange(call, exchanges) for call in others]
-        installs = [each for each in self.history if each.move and (each.name, each.err) == ("install", "OK")][-1:]
+        all_installs = [each for each in self.history if each.move and (each.name, each.err) == ("install", "OK")]
+        installs = sorted(all_installs, key=self._changes_the_key)[-1:]
         freezes = [freeze for install in installs for freeze in self.previous_step(install)]
-        return [*filter(None, requests), *freezes, *installs, *self.previous_step(change)]
+        return [*filter(None, requests), *freezes, *installs, *filter(self.is_central, self.previous_step(change))]
 
     def table(self) -> Table | None:
         reads = {call.args[0]: call for call in reversed(self.case.calls) if call.name == "get" and call.end}
@@ -122,14 +137,16 @@ class Transaction(Subject):
         marked_row = None
         for commit in sorted(self._commits, key=lambda call: call.order):
             expected, writes = commit.args
+            called_at = seconds(commit.start) if len(self._commits) > 1 else ""
             for key in sorted(expected):
                 if reads.get(key) is self.case.calls[0]:
                     marked_row = len(rows)
                 written = words(writes[key], 16) if key in writes else ""
-                cells = host_title(commit.host), words(key, 16), f"version {expected[key]}", written
+                cells = host_title(commit.host), called_at, words(key, 16), f"version {expected[key]}", written
                 rows.append((*cells, _result_of(reads.get(key))))
         title = "The transaction" if len(self._commits) == 1 else "The transactions"
-        return Table(title, ("of", "key", "expects", "writes", "the get returned"), rows, marked_row) if rows else None
+        columns = "of", "called at", "key", "expects", "writes", "the get returned"
+        return Table(title, columns, rows, marked_row) if rows else None
 
     def clue(self) -> Clue | None:
         refusal, holder = self._refusal, self._holder

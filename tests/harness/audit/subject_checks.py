@@ -145,12 +145,15 @@ class _Run:
 
     def _has_commit(self, cells: dict[str, str]) -> bool:
         key, written = cells["key"].strip("'"), cells.get("writes", "")
-        commits = (call.args for call in self._calls if (call.name, host_title(call.host)) == ("commit", cells["of"]))
+        calls = [call for call in self._calls if (call.name, host_title(call.host)) == ("commit", cells["of"])]
+        if "called at" in cells:
+            time = cells["called at"].removesuffix(" s")
+            calls = [call for call in calls if raw_journal.is_rounded(self._events[call.begin - 1].at / 1e9, time)]
         return any(
             cells["expects"] == f"version {expected.get(key)}"
             and bool(written) == (key in writes)
             and _agrees(written, writes.get(key))
-            for expected, writes in commits
+            for expected, writes in (call.args for call in calls)
         )
 
     def _has_get(self, cells: dict[str, str]) -> bool:
