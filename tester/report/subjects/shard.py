@@ -6,6 +6,7 @@ from functools import cached_property
 
 from labrpc.base.host_names import host_title
 from tester.base.text import seconds
+from tester.judge.linearizability import LINEARIZABLE
 from tester.judge.trace.shard_moves import DELETE, FREEZE, INSTALL
 from tester.report.clues.clue import Clue
 from tester.report.subjects.configuration import configurations_in, is_stored
@@ -28,7 +29,7 @@ class Shard(Subject):
         self.shard, self._key = shard, key
         self._steps = [each for each in case.exchanges if each.move and each.move.shard == shard]
         puts = [each for each in case.exchanges if each.is_successful_put and each.asked.get("key") == key]
-        self._last_puts = puts[-1:]
+        self._last_puts = [put for put in puts if put is not case.witness][-1:]
         self._last_reads = _last_reads_of_configurations(case)
 
     def touches(self, exchange: Exchange) -> bool:
@@ -38,12 +39,19 @@ class Shard(Subject):
         return is_own or is_stored(exchange) or exchange in (*self._last_puts, *self._last_reads)
 
     def last_right(self) -> int:
+        # A move cannot have spoiled a key that was never written, or that was written at its group after that move.
+        if self.case.verdict.breaks(LINEARIZABLE) and all(map(self._follows_the_moves, self._last_puts)):
+            return min([self.case.start, *(put.order for put in self._last_puts)])
         newest = max((step.asked["number"] for step in self._steps), default=0)
         last_move = [step for step in self._steps if step.asked["number"] == newest]
         # A shard that should have moved has no steps, but a configuration has been stored.
         first_exchanges = last_move[:1] or list(filter(is_stored, self.touching))[-1:]
         beginnings = [each.call.order for each in first_exchanges if each.call]
         return min([self.case.start, *beginnings, *(read.order for read in self._last_reads)])
+
+    def _follows_the_moves(self, put: Exchange) -> bool:
+        is_at_the_same_group = self.case.witness is not None and put.group == self.case.witness.group
+        return is_at_the_same_group and all(step.order < put.order for step in self._steps)
 
     def is_central(self, exchange: Exchange) -> bool:
         return not is_stored(exchange)
