@@ -19,11 +19,10 @@ from typing import NamedTuple
 from tester.report.causes.dependencies import Dependencies, Edge, Question
 from tester.report.causes.steps import Step
 
-__all__ = ["Writer", "changes_state", "is_routine_write", "removals_before", "sets_a_timer", "writers_for"]
+__all__ = ["Writer", "changes_state", "is_routine_write", "sets_a_timer", "writers_for"]
 
 _OF_VALUES = Edge.LOCAL, Edge.CLOSURE, Edge.RESULT, Edge.MESSAGE
 _MOST_QUESTIONS = 60
-_REMOVING = frozenset({"clear", "discard", "pop", "popitem", "remove"})
 
 
 class Writer(NamedTuple):
@@ -69,35 +68,6 @@ def _answers(
         edges = {Edge.MESSAGE: edges[Edge.MESSAGE]}
     for edge, answers in edges.items():
         yield from ((edge, answer) for answer in answers if is_suspect(answer.step))
-
-
-def removals_before(steps: Sequence[Step]) -> list[Step]:
-    """If `steps` have looked for an item that another thread had removed from its table, returns that removal."""
-    removals = []
-    for step in steps:
-        for writer in _last_writers_of_items(step):
-            if writer.frame.thread != step.frame.thread and _removes(writer):
-                removals.append(writer)
-    return list(dict.fromkeys(removals))
-
-
-def _last_writers_of_items(step: Step) -> Iterator[Step]:
-    steps = step.of
-    for entry in map(steps.trail.__getitem__, step.entries):
-        if type(entry) is not tuple or type(entry[1]) is not tuple:  # see `Observer.list_accesses`
-            continue
-        table, item, _ = entry
-        position = step.position
-        # A `pop` that has found nothing is listed as a write too, but has no change.
-        while (position := max(steps.last_write(table, key, position) for key in (item, None))) >= 0:
-            writer = steps.before(position + 1)
-            if writer is not None and writer.changes:
-                yield writer
-                break
-
-
-def _removes(step: Step) -> bool:
-    return isinstance(step.code.node, ast.Delete) or not _REMOVING.isdisjoint(step.code.calls)
 
 
 def changes_state(step: Step) -> bool:
