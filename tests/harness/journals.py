@@ -30,6 +30,6 @@ def written(journal: Journal) -> bytes:
     return file.getvalue()
 
 
-def sent(at_ms: int, number: int, source: str, target: str, method: str, reply_to: int = 0, **fields: Any) -> Sent:
+def sent(at_ms: int, number: int, /, source: str, target: str, method: str, reply_to: int = 0, **fields: Any) -> Sent:
     """A message with these fields, sent by the first incarnation of `source`."""
     return Sent(at_ms * MS, number, reply_to, source, 1, target, method, encode(Record("Message", fields)))

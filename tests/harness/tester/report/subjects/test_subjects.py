@@ -7,8 +7,9 @@ import contextlib
 import msgspec
 import pytest
 
-from labrpc import Configuration
+from labrpc import Configuration, shard_of
 from tester.clusters.shard_cluster import described
+from tester.judge.linearizability import LINEARIZABLE
 from tester.report.case import Case
 from tester.report.story.events import Kind, Story
 from tester.report.story.selection import story_of
@@ -16,6 +17,7 @@ from tester.report.subjects.configuration import configurations_in
 from tester.report.timeline.diagram_layout import Layout
 from tests.harness.audit.failures import CATCHES, failure_of
 from tests.harness.solutions import plant_mutant
+from tests.harness.tester.report.story.made_up_runs import MadeUpRun
 
 
 @pytest.fixture
@@ -50,6 +52,56 @@ def test_a_job_that_never_ends_shows_the_coordinator(report_of):
     report = report_of("right-to-commit-never-expires")
 
     assert "coordinator" in {call.host for call in report.causes.brief_chain}
+
+
+def test_a_job_that_never_ends_shows_the_task_of_the_worker_that_crashed(report_of):
+    report = report_of("search-starts-at-finished-count")
+
+    [assignment] = rows_with(report.story, "MAP, number=0")
+    [crash] = rows_with(report.story, "crashes")
+    assert crash.host in assignment.hosts
+    assert report.causes.brief_chain[0].host == "coordinator"
+
+
+def test_missing_keys_lead_to_the_reduce_task_that_skipped_an_input(report_of):
+    first_call = report_of("reduce-before-maps-end").causes.brief_chain[0]
+
+    assert "continue" in [line.text.strip() for line in first_call.lines]
+
+
+@pytest.mark.slow
+def test_a_missed_result_shows_the_reader_at_the_index_of_that_call(report_of):
+    report = report_of("waiter-noted-late-gives-up-after-2-seconds")
+
+    [own_delivery] = rows_with(report.story, "Raft delivers 5")
+    [reader] = [row for row in report.story.events if row.call == 1]
+    assert reader.order == own_delivery.order
+
+
+@pytest.mark.slow
+def test_a_lost_update_leads_to_the_check_of_the_later_commit(report_of):
+    report = report_of("stale-only-if-all-keys-are")
+
+    earlier_result, _ = (row for row in report.story.events if row.is_failure)
+    numbered_rows = [row for row in report.story.events if row.call]
+    assert all(row.at > earlier_result.at for row in numbered_rows)
+    assert "prepare" in next(row.text for row in numbered_rows if row.call == 1)
+
+
+@pytest.mark.slow
+def test_a_stale_read_leads_to_the_move_of_its_own_shard(report_of):
+    report = report_of("locks-do-not-move")
+
+    [move] = [row for row in report.story.events if row.call == 1]
+    assert move.text.startswith(f"shard {shard_of(report.causes.subject.case.calls[0].args[0])} ")
+
+
+@pytest.mark.slow
+def test_the_row_of_a_move_has_the_answer_of_the_leader(report_of):
+    report = report_of("recovery-stops-at-a-moved-shard")
+
+    assert rows_with(report.story, "freeze gets WRONG_GROUP")
+    assert not rows_with(report.story, "WRONG_LEADER")
 
 
 @pytest.mark.slow
@@ -100,6 +152,29 @@ def test_a_clerk_that_waits_for_a_key_is_shown_the_transaction_that_holds_it(rep
     holder, waiter = report.causes.clues[0].hosts
     assert waiter == report.verdict.hosts[0] != holder
     assert {row.host for row in rows_with(report.story, "prepare")} == {holder}
+
+
+@pytest.mark.parametrize(
+    ("steps", "is_told"),
+    [(["put", "move"], True), (["move", "put"], False), (["move"], False)],
+    ids=["written before the move", "written after the move", "never written"],
+)
+def test_a_wrong_read_shows_a_move_only_if_that_has_carried_the_key(steps, is_told):
+    run = MadeUpRun()
+    for step in steps:
+        if step == "put":
+            run.rpc("c1", "2.0", "KV.put", {"key": "k", "value": "v", "version": 0}, err="OK")
+        else:
+            run.call("k0", "change_to", str(configuration(2, 2)))
+            run.rpc("k0", "2.0", "KV.install", {"shard": shard_of("k"), "number": 2, "state": {}}, err="OK")
+    run.call("c0", "get", "k")
+    call = run.events[-1].control
+    run.rpc("c0", "2.0", "KV.get", {"key": "k"}, err="OK", value="wrong", version=1)
+    run.returns("c0", call, ("wrong", 1, "OK"))
+
+    story = run.story(LINEARIZABLE.broken("a wrong read", "c0", events=[run.last]))
+
+    assert bool(rows_with(story, "install")) is is_told
 
 
 def configuration(number, owner):
