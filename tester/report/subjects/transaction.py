@@ -99,13 +99,14 @@ class Transaction(Subject):
 
     @property
     def changes(self) -> list[Exchange]:
-        """The changes of the key in question come first, and among them those that the verdict's operations made."""
+        """The changes of the key in question come first, except those after the last step of the verdict's commits."""
         witness = self.case.witness
         end = witness.order if witness else self.case.trace.events
+        own_steps = (each for each in super().changes if self.is_central(each) and self._changes_the_key(each))
+        last_step = max((step.order for step in own_steps), default=end)
 
         def rank(change: Exchange) -> tuple[bool, bool, bool]:
-            is_of_the_verdict = self.is_central(change) or change.call in self.case.calls
-            return not self._changes_the_key(change), not is_of_the_verdict, change.order >= end
+            return not self._changes_the_key(change), change.order > last_step, change.order >= end
 
         changes = sorted(super().changes, key=rank)
         blamed_call = self.case.calls[0]

@@ -8,6 +8,7 @@ import msgspec
 import pytest
 
 from labrpc import Configuration, shard_of
+from labrpc.wire.journal import Booted
 from tester.clusters.shard_cluster import described
 from tester.judge.linearizability import LINEARIZABLE
 from tester.report.case import Case
@@ -161,6 +162,8 @@ def test_a_clerk_that_waits_for_a_key_is_shown_the_transaction_that_holds_it(rep
 )
 def test_a_wrong_read_shows_a_move_only_if_that_has_carried_the_key(steps, is_told):
     run = MadeUpRun()
+    for host in ("k0", "2.0"):
+        run.add(Booted, host, 1, 0, 0)
     for step in steps:
         if step == "put":
             run.rpc("c1", "2.0", "KV.put", {"key": "k", "value": "v", "version": 0}, err="OK")
