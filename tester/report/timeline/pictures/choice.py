@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
+from labrpc.base.host_names import is_clerk
 from labrpc.base.verdict import Verdict
+from tester.judge.linearizability import LINEARIZABLE
 from tester.judge.trace.run_elements import RunTrace
 from tester.report.story.events import Story
 from tester.report.subjects.choice import subject_of
@@ -34,11 +36,15 @@ def picture_of(
             return table_picture(table)
         if subject.is_concise:  # the operations would only repeat the diagram
             return None
-    if scene.topic.picture != "disk" and (picture := operations_picture(scene)):
-        return picture
+    if verdict.breaks(LINEARIZABLE):
+        return operations_picture(scene)
     return logs_picture(scene) if trace.has_raft and _is_about_logs(scene) else None
 
 
 def _is_about_logs(scene: Scene) -> bool:
+    if scene.topic.picture == "logs":
+        return True
+    if any(is_clerk(call.host) or call.name == "submit" for call in scene.named_calls):  # a service is at fault
+        return False
     is_of_a_start = any(call.name == "start" and call.end is not None for call in scene.named_calls)
-    return scene.topic.picture == "logs" or scene.verdict.index is not None or is_of_a_start
+    return scene.verdict.index is not None or is_of_a_start

@@ -17,7 +17,6 @@ from tester.judge.job_output import ALL_KEYS, KEY_ONCE, OUTPUT_FILES, RIGHT_LINE
 from tester.judge.trace.journal_reader import read
 from tester.report.failures.evidence import Evidence
 from tester.report.failures.report import Report
-from tester.report.timeline.pictures.choice import picture_of
 from tests.harness.audit.failures import witnessed_failures
 from tests.harness.conftest import ROOT
 from tests.harness.solutions import plant_mutant
@@ -153,11 +152,3 @@ def test_the_verdict_and_the_finding_say_that_a_worker_is_paused(tmp_path):
 
     golden(report.verdict.text)
     assert "the test has paused worker 0" in report.causes.findings[0].text
-
-
-def test_the_picture_of_a_workers_requests_calls_a_write_by_its_name():
-    with MapReduceCluster(Run(1), {"in": "a"}, reduces=1) as cluster:
-        worker = cluster.worker()
-        cluster.finish()
-    picture = picture_of(read(cluster.journal), TASKS_GO_ON.broken("", worker))
-    golden("\n".join(line.plain for line in picture.lines))

@@ -102,7 +102,6 @@ def test_a_reply_after_the_timeout_is_not_given_as_the_reason_for_a_retry(report
     change = "timeout=CALL_TIMEOUT)", "timeout=0.002 if attempts == 1 else 1) or time.sleep(0.1)"
     found = report(changed_reference(tmp_path, *change, "kvraft/clerk.py"), "test_put_concurrent")
     assert "may have timed out" in found.verdict.text
-    assert "the clerk asks again" in " ".join(" ".join(line.plain for line in found.picture.lines).split())
 
 
 def test_unwritten_code_gets_no_picture(report, go_shaped):

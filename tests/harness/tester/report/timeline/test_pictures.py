@@ -45,7 +45,7 @@ def test_a_time_is_not_separated_from_its_unit():
     assert [line.plain for line in wrapped(f"{'x' * 76} 0.7 s")] == ["x" * 76, "0.7 s"]
 
 
-@pytest.mark.parametrize("mutant", ["cut-by-every-append", "get-from-own-state"])
+@pytest.mark.parametrize("mutant", ["cut-by-every-append", "snapshot-misses-versions"])
 def test_the_first_view_on_a_laptop_has_the_story_and_the_whole_picture(mutant, open_in_browser, tmp_path):
     with failed(mutant, tmp_path) as evidence:
         report = Report.of(evidence)

@@ -10,6 +10,7 @@ from labrpc.analysis.recording.recording import Log, ServerState
 from labrpc.base.code_rules import ENDS_AFTER_KILL, THREADS_SURVIVE
 from labrpc.wire.codec import Record, encode
 from labrpc.wire.journal import Booted, Returned, Stopped
+from tester.clusters.clerks import RIGHT_RESULT
 from tester.judge.commitment import ON_A_MAJORITY
 from tester.judge.elections import ONE_LEADER
 from tester.judge.following import KEEPS_ACKNOWLEDGED
@@ -118,21 +119,35 @@ def test_the_restart_is_that_of_the_server_which_gave_the_wrong_result(afterward
 def test_the_call_of_a_crashed_clerk_does_not_hang(crashes):
     story = Story()
     story.begin("c0", "commit")
+    began = len(story.events)
     story.send("c0", "0", "KV.prepare", key="lock")
     if crashes:
         story.add(Stopped, "c0", 1, "crash")
-    story.now_ms += 3000
-    restart(story, "1")
-    text = drawn(story, LINEARIZABLE.broken("", "c0"))
-    assert ("crash" in text, "has not returned" in text, "sends nothing" in text) == (crashes, not crashes, not crashes)
+    text = drawn(story, LINEARIZABLE.broken("", "c0", events=[began]))
+    assert ("crash" in text, "has not returned" in text) == (crashes, not crashes)
 
 
-@pytest.mark.parametrize(("blamed_event", "words"), [(7, "is still running"), (9, "answers NO_KEY")])
-def test_a_call_whose_answer_is_the_verdict_is_shown_with_that_answer(blamed_event, words):
+def test_only_a_history_that_is_not_linearizable_has_a_picture_of_its_operations():
     story = Story()
-    story.begin("c0", "get")
-    story.rpc("c0", "0", "KV.get", {"key": "lock"}, value="", version=0, err="NO_KEY")
-    assert words in drawn(story, LINEARIZABLE.broken("", "0", "c0", events=[blamed_event]))
+    events = get(story, "c0", ("1", "OK"))
+    trace = read(story.events)
+
+    assert picture_of(trace, LINEARIZABLE.broken("", "c0", events=events)) is not None
+    assert picture_of(trace, RIGHT_RESULT.broken("", "c0", events=events)) is None
+
+
+def test_an_answer_is_drawn_where_the_server_gave_it():
+    story = Story()
+    events = [*get(story, "c0", ("1", "NO_KEY")), *get(story, "c1", ("1", "OK"))]
+    trace = read(story.events)
+    trace.calls[0].end_order = trace.events + 2
+    _, first_reply, _, second_reply = trace.messages.values()
+    first_reply.order = second_reply.order + 1  # the request that was sent first is answered last
+
+    lines = [line.plain for line in picture_of(trace, LINEARIZABLE.broken("", "c0", events=events)).lines]
+
+    first_column, second_column = (line.index("•") for line in lines if "answers" in line)
+    assert first_column > second_column
 
 
 @pytest.mark.parametrize(
@@ -144,6 +159,6 @@ def test_a_call_whose_answer_is_the_verdict_is_shown_with_that_answer(blamed_eve
 )
 def test_an_operation_that_has_raised_shows_its_exception(result, words):
     trace = read(Story().events)
-    trace.calls.append(Call("c0", 1, "upload", (), start=0, end=0, result=result))
-    picture = picture_of(trace, LINEARIZABLE.broken("", "c0"))
+    trace.calls.append(Call("c0", 1, "upload", (), start=0, end=0, result=result, order=1))
+    picture = picture_of(trace, LINEARIZABLE.broken("", "c0", events=[1]))
     assert words in picture.lines[0].plain
