@@ -60,14 +60,14 @@ class Opening(NamedTuple):
     story_without_roles: str = ""
 
     @classmethod
-    def of(cls, report: Report, failing_line: ChainLine | None, *, colour: bool, columns: int) -> Opening:
-        parts = Sections(report, colour=colour, columns=columns)
-        versions = (Sections(version, colour=colour, columns=columns) for version in _with_less_evidence(report))
-        boxes = [parts.rendered(verdict_box(version)) for version in versions]
+    def of(cls, parts: Sections, failing_line: ChainLine | None) -> Opening:
+        """Renders the parts. `parts` must have the short names of the report above the last screen."""
+        boxes = [parts.rendered(verdict_box(parts.of(version))) for version in _with_less_evidence(parts.report)]
         opening = cls(boxes, parts.rendered(parts.story()), story_without_roles=_story_without_roles(parts))
         if failing_line is not None:
-            return opening._replace(raised=parts.rendered(_raised_lines(failing_line, parts.width)))
-        return opening._replace(statement=parts.rendered(_marked_statement(parts, colour)))
+            named_line = failing_line._replace(outcome=parts.names.in_text(failing_line.outcome))
+            return opening._replace(raised=parts.rendered(_raised_lines(named_line, parts.width)))
+        return opening._replace(statement=parts.rendered(_marked_statement(parts)))
 
 
 def _story_without_roles(parts: Sections) -> str:
@@ -76,14 +76,14 @@ def _story_without_roles(parts: Sections) -> str:
     return parts.rendered(parts.guarded(STORY, lambda: story_lines(story, parts.width)))
 
 
-def _marked_statement(parts: Sections, colour: bool) -> Iterator[Text]:
+def _marked_statement(parts: Sections) -> Iterator[Text]:
     """Yields the first call's heading and its marked statement, or else its last one."""
     marked_sites = parts.report.story.marked_sites
     for call in map(parts.names.in_call, parts.report.causes.brief_chain[:1]):
         place = call.place_of(marked_sites.get(1, ""))
         line = call.lines[-1 if place is None else place]
         lone_line = line._replace(text=line.text.lstrip(), gap="")
-        yield from code_lines([call._replace(lines=(lone_line,))], parts.width, marked_sites, colour=colour)
+        yield from code_lines([call._replace(lines=(lone_line,))], parts.width, marked_sites, colour=parts.colour)
 
 
 def _with_less_evidence(report: Report) -> Iterator[Report]:

@@ -9,6 +9,7 @@ from rich.text import Text
 from tester.judge.data_races import describe
 from tester.report.failures.report import Report
 from tester.report.failures.report_sections import Sections, remark
+from tester.report.timeline.short_names import ShortNames
 
 __all__ = ["report_text"]
 
@@ -24,6 +25,7 @@ def report_text(
     title: str = "",
     colour: bool = False,
     columns: int | None = None,
+    names: ShortNames | None = None,
     notes: Sequence[tuple[str, str]] = (),
     places: Sequence[tuple[str, str]] = (),
 ) -> str:
@@ -32,11 +34,11 @@ def report_text(
     Args:
         place: file:line of the test's statement that was running.
         title: is shown in place of the test's name, if given.
-        colour, columns: see `Sections`.
+        colour, columns, names: see `Sections`.
         notes: more facts, each with its title.
         places: the paths and commands that show more of the run, each with its title.
     """
-    parts = Sections(report, colour=colour, columns=columns)
+    parts = Sections(report, colour=colour, columns=columns, names=names)
     facts = [("test", f"{title or report.test} at {place}"), ("rule", parts.verdict.rule), *report.facts.items()]
     if report.trace is not None:
         facts.append(("journal", f"{report.events} events, hash {report.journal_hash}"))

@@ -79,6 +79,25 @@ def test_the_last_screen_has_the_verdict_its_best_clue_the_diagram_and_the_point
 
 
 @pytest.mark.slow
+def test_the_last_screen_has_the_short_names_of_the_report_above_it(pytester):
+    pytester.makepyfile(
+        test_mine="""
+        def test_ids(kv_cluster):
+            clerk = kv_cluster().clerk()
+            clerk.put("k", "111111111111", 0)
+            clerk.put("k", "222222222222", 1)
+            assert False, "wrong: 111111111111"
+        """
+    )
+
+    screen = "\n".join(last_screen(100, 200, "-n0"))
+
+    report, _, block = screen.partition("start here: ")
+    names = [re.findall(r"put\('k', '(<\w>)'", text) for text in (report, block)]
+    assert [found[0] for found in names] == ["<B>", "<B>"], screen
+
+
+@pytest.mark.slow
 def test_watch_waits_below_the_last_screen():
     *rows, last_row = last_screen(80, 24, "--watch")
     screen = "\n".join(rows)
