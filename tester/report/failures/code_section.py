@@ -21,7 +21,7 @@ from rich.text import Text
 from labrpc.virtual.untrusted_child import harmless
 from tester.report.causes.chain import ChainLine, Link
 from tester.report.timeline.diagram_layout import MARK
-from tester.report.timeline.sequence_diagram import CAUSE
+from tester.report.timeline.sequence_diagram import call_style
 
 __all__ = ["code_lines"]
 
@@ -66,7 +66,7 @@ def code_lines(
             if _file_of(line.site) != file:
                 file = _file_of(line.site)
                 yield Text(f"{'':{_MARGIN}}{_safe(file)}", "dim")
-            yield from layout.statement(line, is_marked=place == marked_place)
+            yield from layout.statement(line, call_style(number) if place == marked_place else "")
 
 
 def _repetition(lines: Sequence[ChainLine], function_site: str, earlier_calls: Sequence[Link]) -> _Repetition:
@@ -99,20 +99,21 @@ class _Layout:
         if repetition.length:
             place += f"; as in [{repetition.original}] up to line {_number_of(link.lines[repetition.length - 1])}"
         heading = Text.assemble((_safe(link.heading), "bold"), (f"  {place}", "dim"))
-        yield from self._hanging(Text(f"[{number}] ", CAUSE), heading)
+        yield from self._hanging(Text(f"[{number}] ", call_style(number)), heading)
 
-    def statement(self, line: ChainLine, *, is_marked: bool) -> Iterator[Text]:
+    def statement(self, line: ChainLine, mark_style: str) -> Iterator[Text]:
+        """Lays out one statement. Only the marked one has a `mark_style`."""
         indent = self._indent_of(line)
-        number = f"{MARK} {_number_of(line)}" if is_marked else _number_of(line)
-        margin = Text(f"{number:>{_MARGIN - 1}} {indent}", CAUSE if is_marked else "dim")
+        number = f"{MARK} {_number_of(line)}" if mark_style else _number_of(line)
+        margin = Text(f"{number:>{_MARGIN - 1}} {indent}", mark_style or "dim")
         source = _safe(line.text).lstrip()
         code = _highlighted(source) if self._colour else Text(source)
-        if is_marked:
+        if mark_style:
             code.stylize("bold")
         *first_parts, last_part = self._hanging(margin, code, further=4)
         yield from first_parts
 
-        values = Text(_safe(line.outcome), "cyan" if is_marked else "dim")
+        values = Text(_safe(line.outcome), mark_style or "dim")
         # Long values begin left of the column, rather than taking a line of their own.
         start = max(last_part.cell_len + _GAP, min(self._column, self._console.width - values.cell_len))
         if not values:

@@ -28,10 +28,10 @@ from tester.report.story.events import Kind, Shape, Story, StoryEvent
 from tester.report.timeline.diagram_layout import Column, Layout, Row
 from tester.report.timeline.lane_spacing import Wish, spaced
 
-__all__ = ["CAUSE", "FAILURE", "diagram_lines", "listing_lines"]
+__all__ = ["FAILURE", "call_style", "diagram_lines", "listing_lines"]
 
-FAILURE, CAUSE = "bold red", "bold cyan"
-"""The styles of the failure, and of the calls that led to it. Nothing else in a report is as loud."""
+FAILURE, _CAUSE = "bold red", "bold cyan"
+"""The styles of the failure, and of the first call that led to it. Nothing else in a report is as loud."""
 
 _LANES = {
     Shape.PLAIN: ("│", "dim"),
@@ -42,7 +42,7 @@ _LANES = {
 }
 _DISCONNECTED_LANES = {"│": "┊", "╏": "╎", "┃": "┋"}
 _HEADLESS_TIPS = {Kind.LOST: "✕", Kind.SENT: "○"}
-_STYLES = {Kind.FAULT: "italic", Kind.FOLD: "dim", Kind.OUTPUT: "dim", Kind.CHANGE: "cyan", Kind.REPEAT: "bold"}
+_STYLES = {Kind.FAULT: "italic", Kind.FOLD: "dim", Kind.OUTPUT: "dim", Kind.REPEAT: "bold"}
 
 _GUTTER = 8
 """The width of the column of times."""
@@ -95,11 +95,16 @@ def listing_lines(story: Story, width: int) -> Iterator[Text]:
     return _Narrow(story, width).lines()
 
 
+def call_style(number: int) -> str:
+    """Only the first call is the likeliest cause. If all calls had its colour, that would cover half of a diagram."""
+    return _CAUSE if number == 1 else "bold"
+
+
 def _style_of(event: StoryEvent) -> str:
     if event.is_failure:
         return FAILURE
     if event.call or event.is_marked:
-        return CAUSE
+        return call_style(event.call)
     if event.kind == Kind.ROLE:
         return _role_style(event.shapes.get(event.host, Shape.PLAIN))
     return _STYLES.get(event.kind, "")

@@ -56,6 +56,17 @@ def test_the_look_of_a_diagram(width):
     golden("\n".join(drawn(VOTE, width)))
 
 
+def test_only_the_first_call_has_the_colour_of_the_cause():
+    events = [StoryEvent(Kind.CHANGE, MS, call, "0", f"write {call}", call=call) for call in (0, 1, 2)]
+
+    lines = diagram_lines(Story([Lane("0")], events), 80)
+
+    coloured_texts = [
+        line.plain[span.start : span.end] for line in lines for span in line.spans if "cyan" in span.style
+    ]
+    assert coloured_texts == ["[1] write 1"]
+
+
 @pytest.mark.parametrize("draw", [diagram_lines, listing_lines])
 @pytest.mark.parametrize("width", [40, 62, 80, 120])
 def test_every_word_is_drawn_and_no_line_is_too_long(width, draw):
