@@ -248,12 +248,15 @@ class _Wide(_Drawing):
         if not self.lanes:
             return self
         sizes = [max(map(cell_len, self._heading_of(column))) for column in self.layout.columns]
+        # Each heading is centred above its lane, and must touch neither the next heading nor the edge.
         between = [max(_LEAST_GAP, (left + 1) // 2 + 1 + right // 2) for left, right in pairwise(sizes)]
         least_widths = [max(sizes[0], _LEAST_GAP) // 2, *between, (max(sizes[-1], _LEAST_GAP) + 1) // 2]
         rows = [row for row in self.layout.rows() if row.hosts]
+        # Each text gets room for four lines before any gets room for three, so one long text cannot starve the others.
         rounds = [[wish for row in rows for wish in self._wishes(row, lines)] for lines in (4, 3, 2, 1)]
         # A note that fills its whole gap would seem to belong to either lane.
         rounds.append([Wish(wish.gaps, wish.width + _PADDING) for wish in rounds[-1]])
+        # The remaining width widens the narrowest gaps, one column at a time, so that the lanes look even.
         inner_gaps = [range(gap, gap + 1) for gap in range(1, len(self.lanes))]
         rounds += ([Wish(gap, width) for gap in inner_gaps] for width in range(_LEAST_GAP, _USUAL_GAP + 1))
         widths = spaced(least_widths, rounds, self.width - _GUTTER)
@@ -263,12 +266,13 @@ class _Wide(_Drawing):
     def _wishes(self, row: Row, most_lines: int) -> list[Wish]:
         """Asks for the room in which the text of `row` takes at most `most_lines` lines."""
         room = _room_for(self.layout.label(row), most_lines)
-        if self.layout.is_arrow(row):
+        if self.layout.is_arrow(row):  # the label stands on a shaft, which may cross several gaps
             left, right = self._labelled_shaft(row)
             return [Wish(range(left + 1, right + 1), room + _AROUND_A_LABEL)]
         places = self.layout.places(row.hosts)
-        if self._has_notes_beside:
+        if self._has_notes_beside:  # the note has only the gap to the right of its lane
             return [Wish(range(place + 1, place + 2), room + _AROUND_A_NOTE) for place in places]
+        # A note that interrupts its lane can use the gaps on both sides.
         return [Wish(range(place, place + 2), room + _AROUND_A_NOTE) for place in places]
 
     def lines(self) -> Iterator[Text]:
