@@ -82,7 +82,7 @@ def _marked_statement(parts: Sections) -> Iterator[Text]:
     for call in map(parts.names.in_call, parts.report.causes.brief_chain[:1]):
         place = call.place_of(marked_sites.get(1, ""))
         line = call.lines[-1 if place is None else place]
-        lone_line = line._replace(text=line.text.lstrip(), gap="")
+        lone_line = line._replace(text=line.text.lstrip(), gap="", follows_omitted=False)
         yield from code_lines([call._replace(lines=(lone_line,))], parts.width, marked_sites, colour=parts.colour)
 
 

@@ -31,7 +31,7 @@ __all__ = ["COLUMNS", "FaultyLines", "ReportFigures", "ReportSummary", "faulty_l
 COLUMNS = 100
 
 _SITE = re.compile(r'([\w/.-]+\.py)(?::|", line )(\d+)')
-_IN_THE_MARGIN = re.compile(r"[ ►]{0,6}(\d+) ")
+_IN_THE_MARGIN = re.compile(r"[ ⋮►]{0,6}(\d+) ")
 _FILE_OF_A_CALL = re.compile(r"(?:^ {4,}|  )([\w/.-]+\.py)(?::\d+)?(?:$|; as\b|;$)")
 """A call's heading ends with its file, and a line of its own names any other file that the call passes through."""
 _METHOD = re.compile(r"\w+(?:\.\w+)+")

@@ -1,10 +1,11 @@
 """Draws the calls that led to a failure. Each has the number that its row has in the sequence diagram.
 
     [2] server 1: append_entries() answers server 0  raft/raft.py:195; as in [1] up to line 203
-        204 if place > self.length():               true: 4 > 0
+    ⋮   204 if place > self.length():               true: 4 > 0
       ► 205   return Answer(self.epoch, False)      epoch=1, success=False
 
-`►` marks the statement that made the call's row. Values that do not fit beside their statement stand below it.
+`►` marks the statement that made the call's row, and `⋮` one before which statements are left out. Values that do
+not fit beside their statement stand below it.
 """
 
 from __future__ import annotations
@@ -20,7 +21,7 @@ from rich.text import Text
 
 from labrpc.virtual.untrusted_child import harmless
 from tester.report.causes.chain import ChainLine, Link
-from tester.report.timeline.diagram_layout import MARK
+from tester.report.timeline.diagram_layout import MARK, OMITTED
 from tester.report.timeline.sequence_diagram import call_style
 
 __all__ = ["code_lines"]
@@ -105,7 +106,8 @@ class _Layout:
         """Lays out one statement. Only the marked one has a `mark_style`."""
         indent = self._indent_of(line)
         number = f"{MARK} {_number_of(line)}" if mark_style else _number_of(line)
-        margin = Text(f"{number:>{_MARGIN - 1}} {indent}", mark_style or "dim")
+        sign = OMITTED if line.follows_omitted else " "
+        margin = Text.assemble((sign, "dim"), (f"{number:>{_MARGIN - 2}} {indent}", mark_style or "dim"))
         source = _safe(line.text).lstrip()
         code = _highlighted(source) if self._colour else Text(source)
         if mark_style:

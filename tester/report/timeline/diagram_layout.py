@@ -17,11 +17,13 @@ from labrpc.virtual.untrusted_child import harmless
 from tester.base.text import shortened
 from tester.report.story.events import ARROWS, Kind, Lane, Shape, Story, StoryEvent
 
-__all__ = ["FAILED", "MARK", "Column", "Layout", "Row"]
+__all__ = ["FAILED", "MARK", "OMITTED", "Column", "Layout", "Row"]
 
 FAILED = "✗"
 MARK = "►"
 """Stands before the statement that made a row, and before that row if it is a write without a number."""
+OMITTED = "⋮"
+"""Stands in the margin of a statement if the statements before it are left out."""
 
 _TOGETHER_NS = 30_000_000
 _LOOK_BACK = 6

@@ -8,7 +8,7 @@ from collections.abc import Iterator
 
 from tester.base.pages.markup import Markup, join, tag
 from tester.report.causes.chain import ChainLine, Link
-from tester.report.timeline.diagram_layout import MARK
+from tester.report.timeline.diagram_layout import MARK, OMITTED
 from tester.report.timeline.page_cause import PageCause
 
 __all__ = ["calls_html"]
@@ -72,7 +72,8 @@ def _statement(line: ChainLine, *, is_marked: bool) -> Markup:
     code = line.text.lstrip()
     indent = f"--indent: {len(line.text) - len(code)}"
     values = tag("span", line.outcome, class_="values") if line.outcome else ""
-    number = tag("b", f"{MARK} " if is_marked else "", line.site.rpartition(":")[2])
+    sign = tag("i", OMITTED, title="statements before this one are left out") if line.follows_omitted else ""
+    number = tag("b", sign, f"{MARK} " if is_marked else "", line.site.rpartition(":")[2])
     statement = tag("div", tag("code", *_highlighted(code)), values)
     return tag("li", number, statement, style=indent, class_="marked" if is_marked else None)
 

@@ -77,6 +77,7 @@ def test_a_verdict_names_its_section(folder):
         ("│── yes (sent) ──○╏", b"|-- yes (sent) --o!"),
         ("┏━┓│┃└┘", b"+-+|#++"),
         ("(§5.2: “one vote”) – 3×, 5 µs …", b'(section 5.2: "one vote") - 3x, 5 us ...'),
+        ("⋮ ► 205 return", b": > 205 return"),
         ("3…   leads", b"3... leads"),
         ("election-tim…  term 2", b"election-tim.. term 2"),
         ("election-ti… │ term 2", b"election-ti. | term 2"),

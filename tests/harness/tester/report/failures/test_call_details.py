@@ -219,6 +219,15 @@ def test_a_save_between_the_shown_lines_is_shown_too(link_at):
     assert rows(link_at("time.sleep(0.2)", "return self.phase"))[1] == "self.save()"
 
 
+def test_a_statement_after_omitted_ones_has_a_sign_that_takes_no_line(link_at):
+    link = link_at("time.sleep(0.2)", "return self.phase")
+
+    _, *printed_lines = code_lines([link], 100, {})
+
+    assert [line.plain[0] for line in printed_lines] == [" ", "⋮", " "]
+    assert calls_html(PageCause(chain=[link])).count("⋮") == 1
+
+
 def test_a_time_has_a_remark_only_if_the_test_has_adjusted_that_clock(link_at):
     server, client = (link_at(f"{name} = time.monotonic()").lines[-1].outcome for name in ("saved_at", "bumped_at"))
 

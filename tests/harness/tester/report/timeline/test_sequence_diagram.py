@@ -61,10 +61,8 @@ def test_only_the_first_call_has_the_colour_of_the_cause():
 
     lines = diagram_lines(Story([Lane("0")], events), 80)
 
-    coloured_texts = [
-        line.plain[span.start : span.end] for line in lines for span in line.spans if "cyan" in span.style
-    ]
-    assert coloured_texts == ["[1] write 1"]
+    cyan_texts = [line.plain[span.start : span.end] for line in lines for span in line.spans if "cyan" in span.style]
+    assert cyan_texts == ["[1] write 1"]
 
 
 @pytest.mark.parametrize("draw", [diagram_lines, listing_lines])
