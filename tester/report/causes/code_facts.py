@@ -223,6 +223,8 @@ class CodeFacts:
         self.at: dict[str, list[Code]] = {}
         """The statements at each site (`file:line`). A statement of several lines is listed under each of them."""
         self.constants: dict[str, list[Code]] = {}
+        self.defaults: dict[tuple[str, str], str] = {}
+        """The source text of each field's default value, by the names of the class and the field."""
         self._fields = {name: list(names) for name, names in (fields or {}).items()}
         self._functions: dict[str, list[Code]] = {}
         self._bodies: dict[ast.AST | None, list[Code]] = {}
@@ -244,6 +246,8 @@ class CodeFacts:
                 self._bodies.setdefault(code.definition, []).append(code)
             elif function and isinstance(node, ast.AnnAssign):
                 self._fields.setdefault(name, []).append(_name(node.target))
+                if node.value is not None:
+                    self.defaults[name, _name(node.target)] = ast.unparse(node.value)
             elif isinstance(node, ast.Assign | ast.AnnAssign):
                 for constant in code.assigns:
                     self.constants.setdefault(constant, []).append(code)
@@ -301,6 +305,11 @@ class CodeFacts:
         """If `code` constructs a dataclass that has `field`, returns the expression that it passes for that field."""
         classes = (name for name in code.calls if field in self._fields.get(name, ()))
         return next((code.argument(name, self._fields[name], field) for name in classes), None)
+
+    def passes(self, code: Code, class_name: str, field: str) -> bool:
+        """Whether `code` constructs the dataclass `class_name` with an argument for `field`."""
+        argument = code.argument(class_name, self._fields[class_name], field)
+        return argument is not None and argument is not code.calls[class_name][0].func
 
     def governs(self, decision: Code) -> frozenset[str]:
         """Returns the attributes whose change depends on the branching statement `decision`.

@@ -21,6 +21,9 @@ from tester.report.causes.steps import Step, Value, Values
 __all__ = ["decision_of", "is_object", "named_values", "outcome_of"]
 
 _CONSTANT = re.compile(r"[A-Z][A-Z_\d]*")
+_STRING = r"""(?:'(?:\\.|[^'\\])*'|"(?:\\.|[^"\\])*")"""
+_PLAIN_FIELD = re.compile(rf"{_STRING}|\b(?P<name>\w+)=(?P<value>b?{_STRING}|[\w.-]+|\(\))(?:, |$)")
+"""Matches a field such as `term=0, `. It matches a string too, so that no field is found inside one."""
 _SKIPPED = ast.Name("…")
 _LONGEST_CONTAINER = 50
 
@@ -37,14 +40,15 @@ def outcome_of(step: Step, turn: Values, shown_below: Value = None, *, is_brief:
     Args:
         turn: if the statement is a `for` loop, its variables in the iteration that is shown.
         shown_below: the result of a function that the statement has called, if that function's `return` has a row.
-        is_brief: whether a long list or dict in a condition keeps its name, instead of being spelt out.
+        is_brief: whether to omit the fields that have their default value, and to name a long list or dict in a
+            condition instead of spelling it out.
     """
     decision = decision_of(step)
     if decision is not None:
         return _joined(str(decision).lower(), _condition(step, is_brief), ": ")
     if turn:
         return named_values({name: value for name, value in turn.items() if not is_object(value)})
-    return _joined(_product(step, shown_below), _condition(step, is_brief), ": ")
+    return _joined(_product(step, shown_below, is_brief), _condition(step, is_brief), ": ")
 
 
 def is_object(value: Value) -> bool:
@@ -163,7 +167,7 @@ class _Filling:
 # ------------------------------------------------------------------ results and writes
 
 
-def _product(step: Step, shown_below: Value) -> str:
+def _product(step: Step, shown_below: Value, is_brief: bool) -> str:
     """Says what the statement has returned, assigned or changed."""
     statement = step.code.node
     expression = getattr(statement, "value", None)
@@ -175,7 +179,10 @@ def _product(step: Step, shown_below: Value) -> str:
     if changes and (not products or _says_more_than_the_value(changes, statement)):
         is_alone = len(changes) == _count_of_targets(statement) == 1
         return ", ".join(_change_text(change, is_alone=is_alone) for change in changes)
-    texts = {label: _product_text(value, expression, shown_below) for label, value in products.items()}
+    texts = {label: _product_text(value, shown_below) for label, value in products.items()}
+    if is_brief:
+        texts = {label: _without_defaults(text, step) for label, text in texts.items()}
+    texts = {label: _without_class(text, expression) for label, text in texts.items()}
     if len(texts) == _count_of_targets(statement) == 1:
         return next(iter(texts.values()))
     # Without their names, the reader would have to match several values to their targets by counting.
@@ -216,12 +223,29 @@ def _change_text(change: Change, *, is_alone: bool) -> str:
     return lengths if is_alone else f"{change.field.rpartition('.')[2]}: {lengths}"
 
 
-def _product_text(value: Value, expression: ast.expr | None, shown_below: Value) -> str:
+def _product_text(value: Value, shown_below: Value) -> str:
     text = _text(value)
-    if is_object(value) or (value == shown_below and text.endswith(")")):
-        return ""
+    return "" if is_object(value) or (value == shown_below and text.endswith(")")) else text
+
+
+def _without_defaults(text: str, step: Step) -> str:
+    """If `text` shows an object, omits the fields that have their default value, unless the statement passes them."""
+    class_name, _, fields = text.removesuffix(")").partition("(")
+    source = step.of.source
+
+    def kept(field: re.Match[str]) -> str:
+        is_default = field["name"] and source.defaults.get((class_name, field["name"])) == field["value"]
+        return "" if is_default and not source.passes(step.code, class_name, field["name"]) else field[0]
+
+    other_fields = _PLAIN_FIELD.sub(kept, fields)
+    # `Reply()` would say nothing, and would look like an object without fields.
+    return f"{class_name}({other_fields.removesuffix(', ')})" if other_fields not in ("", fields) else text
+
+
+def _without_class(text: str, expression: ast.expr | None) -> str:
+    """Omits the name of an object's class if the statement names that class already."""
     if isinstance(expression, ast.Call) and text.startswith(f"{label_of(expression.func)}("):
-        return text.partition("(")[2].removesuffix(")")  # the statement names the class already
+        return text.partition("(")[2].removesuffix(")")
     return text
 
 

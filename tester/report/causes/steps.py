@@ -169,7 +169,7 @@ class Steps:
     """The steps of one incarnation. `is_first` says whether it is the first incarnation of its host."""
 
     def __init__(self, trail: Trail, source: CodeFacts, *, is_first: bool = True) -> None:
-        self.trail, self._source, self.is_first = trail, source, is_first
+        self.trail, self.source, self.is_first = trail, source, is_first
         self._starts = [turn.step for turn in trail.turns]
         self._threads: dict[int, list[Step]] = {}
         self._owners: dict[int, Step] = {}
@@ -263,7 +263,7 @@ class Steps:
 
     @cached_property
     def statements(self) -> list[Code]:
-        return [self._source.by_key[key] for key in self._index[1] if key in self._source.by_key]
+        return [self.source.by_key[key] for key in self._index[1] if key in self.source.by_key]
 
     @cached_property
     def _index(self) -> tuple[dict[Any, list[int]], dict[str, list[int]]]:
@@ -302,7 +302,7 @@ class Steps:
         return self._threads[thread]
 
     def _read(self, thread: int) -> list[Step]:
-        reader = _ThreadReader(self, self._source.by_key, thread)
+        reader = _ThreadReader(self, self.source.by_key, thread)
         for position in (position for turn in self.turns[thread] for position in turn):
             entry = self.trail[position]
             if type(entry) is Yielded:

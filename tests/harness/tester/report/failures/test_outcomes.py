@@ -41,6 +41,9 @@ OUTCOME_BY_STATEMENT = {
     "self.log = self.log[:1]": "3 items → 1",
     "self.log.append(term)": "log[1] = 3",
     "self.matches[term - 2] = 0": "matches[1] = 0",
+    "note = Note('a, count=0, b', is_late=False)": "text='a, count=0, b', count=0, is_late=False, data=b''",
+    "same_note = note": "Note(text='a, count=0, b', count=0, is_late=False, data=b'')",
+    "empty_note = Note()": "text='', count=0, is_late=False, data=b''",
     "return Reply(self.term, False)": "term=5, success=False",
 }
 
@@ -58,6 +61,13 @@ class Role(enum.Enum):
 class Reply:
     term: int
     success: bool
+
+@dataclass
+class Note:
+    text: str = ""
+    count: int = 0
+    is_late: bool = False
+    data: bytes = b""
 
 class Client:
     def __init__(self, servers):
@@ -112,3 +122,16 @@ def test_only_a_brief_outcome_names_a_long_container(step_by_statement):
     step = step_by_statement["if term in self.ids:"]
 
     assert outcome_of(step, {}, is_brief=True) == "false: 3 in ids"
+
+
+@pytest.mark.parametrize(
+    ("statement", "outcome"),
+    [
+        ("note = Note('a, count=0, b', is_late=False)", "text='a, count=0, b', is_late=False"),
+        ("same_note = note", "Note(text='a, count=0, b')"),
+        ("empty_note = Note()", "text='', count=0, is_late=False, data=b''"),
+    ],
+    ids=["a passed field stays", "made elsewhere", "only defaults"],
+)
+def test_a_brief_outcome_omits_the_fields_that_have_their_default_value(step_by_statement, statement, outcome):
+    assert outcome_of(step_by_statement[statement], {}, is_brief=True) == outcome
