@@ -131,7 +131,7 @@ def _details(exhibit: Exhibit) -> str:
     """Returns the Markdown that follows the verdict: its picture, later symptoms, warnings and the server's threads."""
     parts = []
     if (picture := exhibit.picture) is not None:
-        lines = (title_line(picture.title, picture.subtitle), *picture.lines)
+        lines = (title_line(picture.title, picture.subtitle), *picture.fitted())
         parts.append("\n".join(["```text", *(line.plain.rstrip() for line in lines), "```"]))
     if exhibit.symptoms:
         parts.append("If the run continues after this failure, the mistake causes further problems:")

@@ -143,7 +143,7 @@ def _print_timeline(out: Console, headline: str, diagram: Iterable[Text], pictur
         out.print(Text(headline, style=FAILURE), soft_wrap=not out.is_terminal)
     _print_rows(out, diagram)
     if picture is not None:
-        _print_rows(out, [Text(), title_line(picture.title, picture.subtitle), *picture.lines])
+        _print_rows(out, [Text(), title_line(picture.title, picture.subtitle), *picture.fitted(out.width)])
 
 
 def _read(found: KeptRun, err: Console, until: int | None, most_events: int) -> RunTrace:

@@ -15,7 +15,7 @@ def picture_html(picture: Picture) -> Markup:
     console = Console()
     lines = (
         Segment.simplify(Segment.apply_style(line.render(console), console.get_style(line.style)))
-        for line in picture.lines
+        for line in picture.fitted()
     )
     heading = tag("h2", f"{picture.title} ", tag("span", picture.subtitle))
     drawing = tag("pre", join((join(map(_span, line)) for line in lines), "\n"))

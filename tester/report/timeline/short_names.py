@@ -66,7 +66,7 @@ class ShortNames:
 
     def in_picture(self, picture: Picture) -> Picture:
         title, subtitle = self.in_text(picture.title), self.in_text(picture.subtitle)
-        return Picture(title, subtitle, [self.in_line(line) for line in picture.lines])
+        return picture._replace(title=title, subtitle=subtitle, lines=[self.in_line(line) for line in picture.lines])
 
     def in_call(self, call: Link) -> Link:
         """Changes the heading and the values, but never the source code."""

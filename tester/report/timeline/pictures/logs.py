@@ -15,9 +15,10 @@ from itertools import pairwise
 from rich.text import Text
 
 from labrpc.base.host_names import host_title
+from labrpc.virtual.untrusted_child import harmless
 from tester.base.text import seconds
 from tester.report.timeline.pictures.log_rows import LACKING, LogRow, observed_rows, restarted_copy, rows_by_messages
-from tester.report.timeline.pictures.picture import INDENT, WIDTH, WRONG, Picture, Scene, wrapped
+from tester.report.timeline.pictures.picture import INDENT, WIDTH, WRONG, Picture, Scene, legend_lines
 
 __all__ = ["logs_picture"]
 
@@ -43,37 +44,30 @@ def logs_picture(scene: Scene) -> Picture | None:
     time = seconds(scene.moment)
     rows = observed_rows(scene)
     if any(row.last_index for row in rows):
-        return Picture(f"The logs at {time}", "each number is an entry's term", _lines(rows, scene.index))
+        return _picture(f"The logs at {time}", "each number is an entry's term", rows, scene.index)
     if restarted_copy(scene) is not None:
         own_rows = [row for row in rows if row.is_accused]
-        return Picture(f"The state at {time}", "in memory and on disk", _lines(own_rows, 0)[1:])
+        picture = _picture(f"The state at {time}", "in memory and on disk", own_rows, 0)
+        return picture._replace(lines=picture.lines[1:])  # there are no indices
     rows = rows_by_messages(scene)
     if not any(row.last_index for row in rows):
         return None
     title = f"Entries sent or acknowledged by {time}"
-    return Picture(title, "their terms; the real logs may differ", _lines(rows, scene.index))
+    return _picture(title, "their terms; the real logs may differ", rows, scene.index)
 
 
-def _lines(rows: Sequence[LogRow], disputed: int) -> list[Text]:
-    """Returns the line of indices, the rows, and the legend."""
+def _picture(title: str, subtitle: str, rows: Sequence[LogRow], disputed: int) -> Picture:
+    """Draws the line of indices, the rows, and the legend."""
     layout = _Layout(rows, disputed)
     heads = layout.heads()
     boxes = [layout.boxes(row) for row in rows]
     lines = [heads]
     for row, own in zip(rows, boxes, strict=True):
-        lines += _with_note(Text.assemble(layout.name(row), own), row, layout.hidden_commit(row))
+        note = harmless("; ".join(filter(None, (row.note, layout.hidden_commit(row)))), 1000)
+        lines.append(Text.assemble(layout.name(row), own, (note, "" if row.is_accused else "dim")))
     drawn = "".join(text.plain for text in (heads, *boxes))
-    legend = "   ".join(text for sign, text in _SIGNS.items() if sign in drawn)
-    return [*lines, *wrapped(legend, "dim", first=INDENT)]
-
-
-def _with_note(left: Text, row: LogRow, addition: str) -> Iterator[Text]:
-    """Yields the row's line, and further lines if its note does not fit."""
-    style = "" if row.is_accused else "dim"
-    note = "; ".join(filter(None, (row.note, addition)))
-    first, *others = wrapped(note, style, first=" " * left.cell_len) or [Text()]
-    yield Text.assemble(left, first[left.cell_len :])
-    yield from others
+    lines += legend_lines(text for sign, text in _SIGNS.items() if sign in drawn)
+    return Picture(title, subtitle, lines, note_column=len(layout.name(rows[0])) + len(boxes[0]))
 
 
 class _Layout:

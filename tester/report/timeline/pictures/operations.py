@@ -17,6 +17,7 @@ from typing import NamedTuple
 from rich.text import Text
 
 from labrpc.base.host_names import host_title, is_clerk
+from labrpc.virtual.untrusted_child import harmless
 from labrpc.wire.codec import Record
 from tester.base.text import seconds
 from tester.judge.linearizability import rival_events
@@ -24,7 +25,7 @@ from tester.judge.trace.message_text import call_text, request_text, result_text
 from tester.judge.trace.packet_text import SOCKET
 from tester.judge.trace.run_elements import Call, Message, Note
 from tester.report.causes.named_events import deciding_reply
-from tester.report.timeline.pictures.picture import INDENT, WRONG, Picture, Scene, wrapped
+from tester.report.timeline.pictures.picture import INDENT, WRONG, Picture, Scene, legend_lines
 
 __all__ = ["operations_picture"]
 
@@ -69,13 +70,7 @@ def operations_picture(scene: Scene) -> Picture | None:
         groups.append(bars)
     groups += ([bar] for bar in _interruptions(scene, named, since=min(call.order for call in calls)))
     groups.sort(key=lambda bars: bars[0].first)
-    bars = list(chain.from_iterable(groups))
-    return Picture("The operations", "in the order of their events", [*_drawn(bars), *_legend(bars)])
-
-
-def _legend(bars: Sequence[_Bar]) -> list[Text]:
-    signs = {"►", *(bar.signs[0] for bar in bars)}
-    return wrapped("  ".join(text for sign, text in _SIGNS.items() if sign in signs), "dim", first=INDENT)
+    return _drawn(list(chain.from_iterable(groups)))
 
 
 def _named(scene: Scene) -> list[Call]:
@@ -201,23 +196,28 @@ def _interruption_text(note: Note) -> str:
     return "restarts from a snapshot" if note.snapshot_size > 0 else "restarts"
 
 
-def _drawn(bars: Sequence[_Bar]) -> Iterator[Text]:
+def _drawn(bars: Sequence[_Bar]) -> Picture:
     events = sorted({event for bar in bars for event in (bar.first, bar.last)})
     columns = max(_COLUMNS, len(events))  # no two events share a column, so bars overlap only if their operations do
     column = {event: number * (columns - 1) // max(len(events) - 1, 1) for number, event in enumerate(events)}
     names = max(len(host_title(bar.host)) for bar in bars if bar.host) + 1
+    lines = []
     for bar in bars:
         first = column[bar.first]
         length = column[bar.last] - first
         left, middle, right = tuple(bar.signs)
         signs = left + middle * (length - 1) + right if length else left
-        yield from _lines_of(bar, (" " * first + signs).ljust(columns + 1), names)
+        lines.append(_line_of(bar, (" " * first + signs).ljust(columns + 1), names))
+    used_signs = {"►", *(bar.signs[0] for bar in bars)}
+    lines += legend_lines(text for sign, text in _SIGNS.items() if sign in used_signs)
+    return Picture("The operations", "in the order of their events", lines, len(INDENT) + names + columns + 1)
 
 
-def _lines_of(bar: _Bar, track: str, names: int) -> list[Text]:
+def _line_of(bar: _Bar, track: str, names: int) -> Text:
     """Puts the host, `names` columns wide, before the drawn `track`, and the text after it."""
+    text = harmless(bar.text, 1000)
     if not bar.host:  # a detail of the operation above
-        return wrapped(bar.text, first=f"{INDENT}{'':<{names}}{track}  ")
+        return Text(f"{INDENT}{'':<{names}}{track}  {text}")
     # The mark stands in the indentation.
     margin, style = ("►".ljust(len(INDENT)), WRONG) if bar.is_blamed else (INDENT, "")
-    return wrapped(bar.text, style, first=f"{margin}{host_title(bar.host):<{names}}{track}")
+    return Text(f"{margin}{host_title(bar.host):<{names}}{track}{text}", style)

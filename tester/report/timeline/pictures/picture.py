@@ -4,21 +4,21 @@ from __future__ import annotations
 
 import re
 import textwrap
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 from functools import cached_property
 from typing import NamedTuple
 
+from rich.console import Console
 from rich.text import Text
 
 from labrpc.base.host_names import group_of, is_clerk
 from labrpc.base.verdict import Verdict
-from labrpc.virtual.untrusted_child import harmless
 from tester.judge.trace.faults import Blocks
 from tester.judge.trace.run_elements import Band, RunTrace
 from tester.report.case import Case
 from tester.report.state.server_states import standing
 
-__all__ = ["INDENT", "WIDTH", "WRONG", "Picture", "Scene", "wrapped"]
+__all__ = ["INDENT", "WIDTH", "WRONG", "Picture", "Scene", "legend_lines"]
 
 WIDTH = 80
 INDENT = "  "
@@ -26,22 +26,41 @@ INDENT = "  "
 WRONG = "bold red"
 """The style of what the verdict blames."""
 
+_LEAST_NOTE = 20
 _BEFORE_A_UNIT = re.compile(r"(?<=\d) (?=m?s\b)")
 
 
 class Picture(NamedTuple):
-    """`title` is a short heading, such as "The logs". `subtitle` follows it, and says how to read the `lines`."""
+    """`title` is a short heading, such as "The logs". `subtitle` follows it, and says how to read the `lines`.
+
+    What a line has from `note_column` on is a note, which `fitted` wraps. A table has no notes.
+    """
 
     title: str
     subtitle: str
     lines: Sequence[Text]
+    note_column: int | None = None
+
+    def fitted(self, width: int = WIDTH) -> list[Text]:
+        """Returns the lines, with their notes wrapped. The drawing itself needs `WIDTH` columns in any terminal."""
+        if (column := self.note_column) is None:
+            return list(self.lines)
+        return [part for line in self.lines for part in _wrapped(line, column, max(width, WIDTH))]
 
 
-def wrapped(text: str, style: str = "", *, first: str = "") -> list[Text]:
-    """Wraps `text` between words. Its first line begins with `first`, and the others are indented as far."""
-    wrapper = textwrap.TextWrapper(WIDTH, first, " " * len(first), break_on_hyphens=False)
-    lines = wrapper.wrap(_BEFORE_A_UNIT.sub("\N{NBSP}", harmless(text, 1000)))
-    return [Text(line.replace("\N{NBSP}", " "), style) for line in lines]
+def _wrapped(line: Text, note_column: int, width: int) -> list[Text]:
+    if line.cell_len <= width:
+        return [line]
+    note = line.plain[note_column:].lstrip()
+    start = len(line) - len(note)
+    style = line.get_style_at_offset(Console(), start)
+    parts = textwrap.wrap(_BEFORE_A_UNIT.sub("\N{NBSP}", note), max(width - start, _LEAST_NOTE), break_on_hyphens=False)
+    first, *others = (Text(part.replace("\N{NBSP}", " "), style) for part in parts)
+    return [line[:start] + first, *(Text(" " * start) + other for other in others)]
+
+
+def legend_lines(entries: Iterable[str]) -> list[Text]:
+    return [Text(INDENT + part, "dim") for part in textwrap.wrap("   ".join(entries), WIDTH - len(INDENT))]
 
 
 class Scene(Case):

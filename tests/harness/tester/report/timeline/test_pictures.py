@@ -3,13 +3,14 @@
 from __future__ import annotations
 
 import pytest
+from rich.text import Text
 
 from tester.engine.graded import graded_test
 from tester.report.failures.folder import keep
 from tester.report.failures.report import Report
 from tester.report.failures.short_report import short_report
 from tester.report.timeline.pictures.choice import picture_of
-from tester.report.timeline.pictures.picture import wrapped
+from tester.report.timeline.pictures.picture import Picture
 from tests.harness.audit.failures import CATCHES, failed_run, failure_of, sample
 from tests.harness.solutions import plant_mutant
 from tests.harness.verdicts import golden
@@ -21,7 +22,7 @@ def failed(mutant, folder):
 
 
 def drawn(report):
-    return "\n".join(line.plain.rstrip() for line in report.picture.lines)
+    return "\n".join(line.plain.rstrip() for line in report.picture.fitted())
 
 
 @pytest.mark.parametrize("mutant", ["older-term-committed", "cut-by-every-append", "back-by-one"])
@@ -29,7 +30,7 @@ def test_the_default_report_has_the_picture(mutant, tmp_path):
     with failure_of(plant_mutant(mutant, tmp_path), *CATCHES[mutant]) as failure:
         report = failure.report
     golden(f"{report.picture.title}\n{drawn(report)}")
-    assert drawn(report) in "\n".join(map(str.rstrip, short_report(report, place="").splitlines()))
+    assert drawn(report) in "\n".join(map(str.rstrip, short_report(report, place="", columns=80).splitlines()))
 
 
 @pytest.mark.matrix
@@ -38,11 +39,14 @@ def test_the_default_report_has_the_picture(mutant, tmp_path):
 def test_a_picture_fits_into_80_columns(mutant, tmp_path):
     with failed(mutant, tmp_path) as evidence:
         picture = picture_of(evidence.trace, evidence.verdict)
-    assert picture is None or max(line.cell_len for line in picture.lines) <= 80
+    assert picture is None or max(line.cell_len for line in picture.fitted()) <= 80
 
 
-def test_a_time_is_not_separated_from_its_unit():
-    assert [line.plain for line in wrapped(f"{'x' * 76} 0.7 s")] == ["x" * 76, "0.7 s"]
+@pytest.mark.parametrize(("width", "notes"), [(80, ["x" * 72, "0.7 s"]), (120, [f"{'x' * 72} 0.7 s"])])
+def test_a_note_is_wrapped_at_the_terminals_width_but_not_between_a_time_and_its_unit(width, notes):
+    picture = Picture("", "", [Text(f"1 ┃ {'x' * 72} 0.7 s")], note_column=4)
+
+    assert [line.plain[4:] for line in picture.fitted(width)] == notes
 
 
 @pytest.mark.parametrize("mutant", ["cut-by-every-append", "snapshot-misses-versions"])
