@@ -71,15 +71,15 @@ def code_lines(
 
 
 def _repetition(lines: Sequence[ChainLine], function_site: str, earlier_calls: Sequence[Link]) -> _Repetition:
-    """Finds the earlier call of a function that shows the longest beginning of `lines`, with the same branches."""
+    """Finds the earlier call of a function that shows the longest beginning of `lines`, with the same values."""
     longest = _Repetition()
     for number, call in enumerate(earlier_calls, 1):
         if call.site != function_site:
             continue
         # Each call omits other lines, so the earlier one may have more in between. `in` consumes the iterator.
-        earlier_path = ((line.site, line.decision) for line in call.lines)
+        earlier_path = ((line.site, line.outcome) for line in call.lines)
         length = 0
-        while length < len(lines) and (lines[length].site, lines[length].decision) in earlier_path:
+        while length < len(lines) and (lines[length].site, lines[length].outcome) in earlier_path:
             length += 1
         if length > longest.length:
             longest = _Repetition(length, number)

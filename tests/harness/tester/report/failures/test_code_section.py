@@ -46,12 +46,12 @@ def test_the_values_stand_beside_their_statements_if_they_fit(width):
     ("beginning", "line_numbers"),
     [
         ([OLD_TERM, PREVIOUS], [5]),
-        ([OLD_TERM._replace(outcome="false: 2 < 2"), PREVIOUS], [5]),
+        ([OLD_TERM._replace(outcome="false: 2 < 2"), PREVIOUS], [2, 3, 5]),
         ([OLD_TERM._replace(outcome="true: 1 < 2", decision=True), PREVIOUS], [2, 3, 5]),
         ([PREVIOUS], [5]),
         ([PREVIOUS, OLD_TERM], [2, 5]),
     ],
-    ids=["equal", "same branch", "other branch", "fewer lines", "other order"],
+    ids=["equal", "other values", "other branch", "fewer lines", "other order"],
 )
 def test_a_call_starts_where_it_differs_from_an_earlier_one(beginning, line_numbers):
     assert line_numbers_of_the_second_call(call(OLD_TERM, PREVIOUS, CUT), call(*beginning, REFUSAL)) == line_numbers
