@@ -1,8 +1,8 @@
 """Chooses the rows of a call that the default report shows. `pytest -v` and the page show all rows.
 
-Two kinds of rows are left out: those that neither lead to the failure nor have a lasting effect, and routine ones, such
-as taking a lock. A statement is recognised as routine by its syntax tree and by the functions that it calls, because
-students name their own locks, flags and helpers freely.
+Three kinds of rows are left out: those that neither lead to the failure nor have a lasting effect, those of a helper
+whose result is shown anyway, and routine ones, such as taking a lock. A statement is recognised as routine by its
+syntax tree and by the functions that it calls, because students name their own locks, flags and helpers freely.
 """
 
 from __future__ import annotations
@@ -11,11 +11,11 @@ import ast
 from collections.abc import Collection
 
 from labrpc.base.verdict import Verdict
-from labrpc.hosts.code.recorded_values import DECISION
+from labrpc.hosts.code.recorded_values import DECISION, RESULT
 from tester.judge.recoverable import OF_SAVES
 from tester.judge.trace.run_elements import RunTrace
 from tester.report.causes.code_facts import Code, CodeFacts, uses_of
-from tester.report.causes.shown_calls import Call
+from tester.report.causes.shown_calls import Call, Row
 from tester.report.causes.steps import Frame, Step
 from tester.report.causes.writers import is_routine_write, sets_a_timer
 from tester.report.topics import topic_of
@@ -62,10 +62,26 @@ class EssentialRows:
         """
         steps = [row.step for row in call.rows]
         kept = [step for step in steps if step.code in self._named or self._is_essential(step, steps)] or [call.step]
-        kept += (step for step in steps if step.code.site == event_site)
-        needed = {caller for step in kept for caller in step.callers()}
+        event_steps = [step for step in steps if step.code.site == event_site]
+        needed = {caller for step in (*kept, *event_steps) for caller in step.callers()}
         rows = [row for row in call.rows if row.step in needed]
+        rows = self._with_closed_helpers(rows, [call.anchor, *event_steps])
         return call._replace(rows=rows or call.rows[-1:])
+
+    def _with_closed_helpers(self, rows: list[Row], fixed_steps: list[Step]) -> list[Row]:
+        """Leaves out the inside of each helper that only fetched a value which the row of its caller shows.
+
+        A helper that decides or writes stays open, because its result does not show which of its lines was wrong.
+        """
+        telling_steps = [*fixed_steps, *(row.step for row in rows if self._tells_more_than_a_result(row.step))]
+        open_frames = {caller.frame for step in telling_steps for caller in step.callers()}
+        closed_frames = {row.step.frame for row in rows if row.depth and _has_a_shown_result(row.step.frame)}
+        closed_frames -= open_frames
+        return [row for row in rows if closed_frames.isdisjoint(caller.frame for caller in row.step.callers())]
+
+    def _tells_more_than_a_result(self, step: Step) -> bool:
+        is_wanted = step in self._required or step.code in self._named
+        return is_wanted or step.decides or step.code.compares or _has_effect(step)
 
     def _is_essential(self, step: Step, shown: list[Step]) -> bool:
         if _only_dispatches(step):
@@ -121,6 +137,12 @@ class EssentialRows:
         body = self._source.body_around(frame.steps[0].code)
         saving = [code for code in body if code.saves]
         return bool(saving) and not any(code.changes for code in body if code not in saving)
+
+
+def _has_a_shown_result(helper: Frame) -> bool:
+    """Whether the helper's result went into a value of its caller. For a condition, the helper is a part of it."""
+    caller = helper.caller
+    return caller is not None and bool(caller.values) and not caller.decides and RESULT in helper.steps[-1].values
 
 
 def _only_dispatches(step: Step) -> bool:

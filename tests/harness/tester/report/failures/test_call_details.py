@@ -87,6 +87,21 @@ def test_a_field_and_a_variable_of_one_name_both_have_their_value(tmp_path):
     assert "true: 1 > 0" in [line.outcome for line in first.lines]
 
 
+def test_only_the_full_report_opens_a_helper_that_has_fetched_a_shown_value(tmp_path):
+    causes = report_of(plant_mutant("no-consistency-check", tmp_path / "code"), "test_leader_failure").causes
+
+    slicing = "return self._entries[position : position + limit]"
+    brief_rows, all_rows = rows(causes.brief_chain[2]), rows(causes.chain[2])
+    assert any("self.log.entries(" in row for row in brief_rows)
+    assert (slicing in brief_rows, slicing in all_rows) == (False, True)
+
+
+def test_a_helper_that_decides_is_opened_although_its_result_is_shown(tmp_path):
+    first = of_mutant("vote-refused-while-a-leader-is-heard", tmp_path).causes.brief_chain[0]
+
+    assert "return False" in rows(first)
+
+
 def test_a_long_wait_between_two_lines_has_a_sign(tmp_path):
     causes = of_mutant("sender-counts-an-old-reply", tmp_path).causes
 
