@@ -15,6 +15,8 @@ def examine(failure: Failure, audit: Audit) -> None:
         heading = f"{link.host} {link.text}, in {link.function} (event {link.event})"
         if link.event == link.handled:
             audit.add(Check.HANDLED_MESSAGE, _has_arrived(failure, link), heading)
+        elif link.text == "raises":
+            audit.add(Check.EVENT_OF_A_CALL, _has_raised(failure, link), heading)
         elif link.text == "runs at the restart":
             audit.add(Check.RESTART_OF_A_CALL, _has_restarted(failure, link), heading)
         else:
@@ -62,6 +64,11 @@ def _has_arrived(failure: Failure, link: Link) -> bool:
     sent = failure.events[link.event - 1]
     arrivals = (event.at for event in failure.events if type(event) is Delivered and event.message == sent.message)
     return sent.target == link.host and any(at <= link.at for at in arrivals)
+
+
+def _has_raised(failure: Failure, link: Link) -> bool:
+    origin = failure.evidence.recorder.raised.origin
+    return (origin.host, origin.at) == (link.host, link.at) and link.place_of(link.failing_site) is not None
 
 
 def _has_restarted(failure: Failure, link: Link) -> bool:
