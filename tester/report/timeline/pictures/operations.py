@@ -1,16 +1,16 @@
-"""Draws the operations of a history that is not linearizable as bars, with each attempt and its fate.
+"""Draws the operations of a history that is not linearizable as bars, with the servers' answers.
 
       clerk 2  ├──┤           put('k', '4', 4) → OK
     ► clerk 7       ├─────┤   get('k') → '3', version 4
                       •       server 0 (leader, term 1, disconnected) answers '3', version 4
 
-The bars show only the order of the events, since an operation may take a millisecond or half a minute. An attempt
-stands at the server's answer, or at its request if there is no answer.
+The bars show only the order of the events, since an operation may take a millisecond or half a minute. An answer
+stands where the server sent it. The sequence diagram has the requests and the faults.
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Sequence
 from itertools import chain
 from typing import NamedTuple
 
@@ -23,8 +23,7 @@ from tester.base.text import seconds
 from tester.judge.linearizability import rival_events
 from tester.judge.trace.message_text import call_text, request_text, result_text, words
 from tester.judge.trace.packet_text import SOCKET
-from tester.judge.trace.run_elements import Call, Message, Note
-from tester.report.causes.named_events import deciding_reply
+from tester.judge.trace.run_elements import Call, Message
 from tester.report.timeline.pictures.picture import INDENT, WRONG, Picture, Scene, legend_lines
 
 __all__ = ["operations_picture"]
@@ -34,9 +33,9 @@ _COLUMNS = 20
 _MOST_NAMED = 4
 _EARLIER = 2
 """How many operations are shown that the verdict does not name; see `_earlier`."""
-_MOST_ATTEMPTS = 4
+_MOST_ANSWERS = 3
 _LONG_NS = 500_000_000
-_SIGNS = {"►": "► the verdict's operation", "├": "├─┤ call and return", "•": "• an attempt", "✕": "✕ a lost message"}
+_SIGNS = {"►": "► the verdict's operation", "├": "├─┤ call and return", "•": "• an answer", "✕": "✕ a lost answer"}
 
 
 class _Bar(NamedTuple):
@@ -50,13 +49,6 @@ class _Bar(NamedTuple):
     is_blamed: bool = False
 
 
-class _Service(NamedTuple):
-    """`server` had produced the result of an operation by the event `until`. It is "" if no server is known."""
-
-    server: str
-    until: int
-
-
 def operations_picture(scene: Scene) -> Picture | None:
     """Returns None if the verdict names no operation of a clerk."""
     if not (named := _named(scene)):
@@ -66,9 +58,8 @@ def operations_picture(scene: Scene) -> Picture | None:
     for call in calls:
         bars = [_bar(scene, call, is_blamed=call is named[0] or call.end_order in rival_events(scene.verdict))]
         if call in named[:2]:
-            bars += _attempts(scene, call, end=bars[0].last)
+            bars += _answers(scene, call, end=bars[0].last)
         groups.append(bars)
-    groups += ([bar] for bar in _interruptions(scene, named, since=min(call.order for call in calls)))
     groups.sort(key=lambda bars: bars[0].first)
     return _drawn(list(chain.from_iterable(groups)))
 
@@ -109,91 +100,29 @@ def _bar(scene: Scene, call: Call, *, is_blamed: bool) -> _Bar:
     return _Bar(call.host, call.order, call.end_order, "├─┤", text, is_blamed)
 
 
-def _attempts(scene: Scene, call: Call, end: int) -> list[_Bar]:
-    """Returns a row for each fate of the requests that `call` sent before the event `end`."""
-    replies = _best_replies(scene)
-    events_by_fate: dict[tuple[str, str], list[int]] = {}
-    for request in scene.sent_by(call.host):
-        if request.reply_to or request.service == SOCKET or not call.order < request.order < end:
-            continue
-        event, sign, text = _fate(scene, request, replies.get(request.number), end)
-        if not _repeats(request, call):
-            text = f"{request_text(request)}: {text}"
-        events_by_fate.setdefault((sign, text), []).append(event)
-
+def _answers(scene: Scene, call: Call, end: int) -> list[_Bar]:
+    """Returns a row for each of the last answers to `call` before the event `end`, except for WRONG_LEADER."""
     bars = []
-    for (sign, text), events in events_by_fate.items():
-        count = f" ({len(events)} times)" if len(events) > 1 else ""
-        bars.append(_Bar("", min(events), max(events), sign * 3, text + count))
-    bars.sort(key=lambda bar: bar.last)
-    if len(bars) > _MOST_ATTEMPTS + 1:
-        early = bars[:-_MOST_ATTEMPTS]
-        bars[: len(early)] = [_Bar("", min(bar.first for bar in early), early[-1].last, "···", "other attempts")]
-    return bars
-
-
-def _best_replies(scene: Scene) -> dict[int, Message]:
-    """Maps each request's number to its first reply that arrived, or else to its first reply."""
-    replies: dict[int, Message] = {}
     for request, reply in scene.answers:
-        if request.number not in replies or (reply.arrivals and not replies[request.number].arrivals):
-            replies[request.number] = reply
-    return replies
+        is_of_the_call = request.source == call.host and call.order < request.order < reply.order < end
+        if not is_of_the_call or request.service == SOCKET:
+            continue
+        is_plain = reply.is_of_the_lab and isinstance(reply.body, Record)
+        answer = result_text(reply.body.fields, 40) if is_plain else words(reply.body, 40)
+        if answer == "WRONG_LEADER":
+            continue
+        question = "" if _repeats(request, call) else f"{request_text(request)}: "
+        standing = scene.standing(reply.source, reply.sent)
+        server = f"{host_title(reply.source)} ({standing})" if standing else host_title(reply.source)
+        sign = "✕" if reply.dropped is not None and not reply.arrivals else "•"
+        bars.append(_Bar("", reply.order, reply.order, sign * 3, f"{question}{server} answers {answer}"))
+    return sorted(bars, key=lambda bar: bar.first)[-_MOST_ANSWERS:]
 
 
 def _repeats(request: Message, call: Call) -> bool:
     """Whether `request` says no more than the row of its `call` does."""
     is_namesake = request.method.rpartition(".")[2] == call.name and call.name != "put"
     return is_namesake or request_text(request) == call_text(call.name, call.args)
-
-
-def _fate(scene: Scene, request: Message, reply: Message | None, end: int) -> tuple[int, str, str]:
-    """Returns the event at which an attempt is drawn, its sign and its text. Its operation ends at the event `end`."""
-    server = host_title(request.target)
-    if request.dropped is not None and not request.arrivals:
-        return request.order, "✕", f"lost on the way to {server}"
-    if reply is None or reply.order > end:
-        return request.order, "•", f"asks {server}, no answer"
-    is_plain = reply.is_of_the_lab and isinstance(reply.body, Record)
-    answer = result_text(reply.body.fields, 40) if is_plain else words(reply.body, 40)
-    # Refusals do not name their server, so that they share a row.
-    server = "a server" if answer == "WRONG_LEADER" else _with_standing(scene, request.target, reply.sent)
-    if any(order < end for order in reply.arrival_orders):
-        return reply.order, "•", f"{server} answers {answer}"
-    if reply.dropped is None:
-        return reply.order, "•", f"{server} answers {answer}, but the operation does not get that answer"
-    return reply.order, "✕", f"{server} answers {answer}, but the answer is lost"
-
-
-def _with_standing(scene: Scene, server: str, at: int) -> str:
-    standing = scene.standing(server, at)
-    return f"{host_title(server)} ({standing})" if standing else host_title(server)
-
-
-def _interruptions(scene: Scene, named: Sequence[Call], since: int) -> Iterator[_Bar]:
-    """Yields the last restart or snapshot after event `since` of each server that may be to blame for `named[0]`.
-
-    These are the servers that the verdict names, except for those that have only served the other, correct operations.
-    """
-    own, *others = (_service_of(scene, call) for call in named)
-    innocent = {server for server, _ in others} - {own.server}
-    for server in scene.verdict.hosts:
-        if is_clerk(server) or server in innocent:
-            continue
-        notes = [note for note in scene.notes(server, "boot", "snapshot") if since <= note.order <= own.until]
-        if notes:
-            yield _Bar(server, notes[-1].order, notes[-1].order, "^^^", _interruption_text(notes[-1]))
-
-
-def _service_of(scene: Scene, call: Call) -> _Service:
-    reply = deciding_reply(scene.trace, call)
-    return _Service("", call.end_order or scene.trace.events) if reply is None else _Service(reply.source, reply.order)
-
-
-def _interruption_text(note: Note) -> str:
-    if note.kind != "boot":
-        return note.text
-    return "restarts from a snapshot" if note.snapshot_size > 0 else "restarts"
 
 
 def _drawn(bars: Sequence[_Bar]) -> Picture:

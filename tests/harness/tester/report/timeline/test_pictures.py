@@ -49,7 +49,7 @@ def test_a_note_is_wrapped_at_the_terminals_width_but_not_between_a_time_and_its
     assert [line.plain[4:] for line in picture.fitted(width)] == notes
 
 
-@pytest.mark.parametrize("mutant", ["cut-by-every-append", "snapshot-misses-versions"])
+@pytest.mark.parametrize("mutant", ["cut-by-every-append", "get-in-two-looks"])
 def test_the_first_view_on_a_laptop_has_the_story_and_the_whole_picture(mutant, open_in_browser, tmp_path):
     with failed(mutant, tmp_path) as evidence:
         report = Report.of(evidence)

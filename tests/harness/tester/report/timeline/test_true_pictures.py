@@ -111,7 +111,7 @@ def test_the_restart_is_that_of_the_server_which_gave_the_wrong_result(afterward
     wrong = get(story, "c1", ("2", "NO_KEY"), *afterwards)
     verdict = LINEARIZABLE.broken("", "c1", "c0", "1", "2", events=[*correct, *wrong], event=wrong[1])
     trace = read(story.events)
-    assert re.findall(r"server (\d) +\^", drawn(story, verdict)) == ["2"]
+    assert re.findall(r"server (\d) answers", drawn(story, verdict)) == ["1", "2"]
     assert (answerers(trace, verdict), last_interruption(trace, verdict)) == ({"2"}, [blamed])
 
 
