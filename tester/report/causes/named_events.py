@@ -11,7 +11,7 @@ from tester.judge.clerk_rules import JUSTIFIED_MAYBE
 from tester.judge.linearizability import LINEARIZABLE
 from tester.judge.operation_story import FINAL_ERRS
 from tester.judge.progress import APPLIED_IN_TIME
-from tester.judge.trace.faults import PAUSE
+from tester.judge.trace.message_text import ending_verb
 from tester.judge.trace.packet_text import packet_of
 from tester.judge.trace.payload_decoding import err_of
 from tester.judge.trace.run_elements import Call, Message, RoleSpan, RunTrace
@@ -23,7 +23,7 @@ __all__ = [
     "blamed_session",
     "changes_of_leader",
     "deciding_reply",
-    "last_interruption",
+    "last_timeout",
     "named_events",
     "span_of",
 ]
@@ -72,34 +72,10 @@ def span_of(trace: RunTrace, verdict: Verdict) -> range:
     return range(min(verdict.events) if is_between else 0, (verdict.blamed_event or trace.events) + 1)
 
 
-def last_interruption(trace: RunTrace, verdict: Verdict) -> list[int]:
-    """Returns the event of the last pause or restart in the verdict's span, or [] if there is none.
-
-    These hosts count: the one at fault, the senders of the verdict's messages, and the server that answered its
-    operation or else the first server that it names. A verdict on a history may name only clients. Then a restart among
-    its operations comes first.
-    """
-    is_only_about_clerks = verdict.breaks(LINEARIZABLE) and all(map(is_clerk, verdict.hosts))
-    if is_only_about_clerks and (restart := _restart_among_operations(trace, verdict)):
-        return restart
-    span = span_of(trace, verdict)
-    return sorted(event for event in _interruptions(trace, _involved(trace, verdict)) if event in span)[-1:]
-
-
-def _involved(trace: RunTrace, verdict: Verdict) -> set[str]:
-    senders = {message.source for message in trace.messages.values() if message.order in verdict.events}
-    # The first server of a verdict on a history may be the one that answered an earlier, correct operation.
-    servers = answerers(trace, verdict) or [host for host in verdict.hosts if not is_clerk(host)][:1]
-    return {*verdict.hosts[:1], *servers, *senders}
-
-
-def _interruptions(trace: RunTrace, hosts: set[str]) -> Iterator[int]:
-    for band in trace.bands:
-        if band.fault == PAUSE and not hosts.isdisjoint(band.hosts):
-            yield band.order
-    for note in trace.notes:
-        if note.kind == "boot" and note.value > 1 and note.host in hosts:
-            yield note.order
+def last_timeout(trace: RunTrace, until: int) -> Call | None:
+    """Returns the last operation that has raised by event `until`. It may have had its effect, or a part of it."""
+    raised = [call for call in trace.calls if call.end_order <= until and ending_verb(call.result) == "raises"]
+    return raised[-1] if raised else None
 
 
 def changes_of_leader(trace: RunTrace, verdict: Verdict) -> list[int]:
@@ -127,17 +103,6 @@ def _first_change_of_leader(spans: list[RoleSpan], leaders: set[str]) -> list[in
     change = [*stepped_down, *took_over]
     elections = [span.order for span in spans if span.role == "C" and span.order < min(change, default=0)]
     return [*elections[-1:], *change]
-
-
-def _restart_among_operations(trace: RunTrace, verdict: Verdict) -> list[int]:
-    """Returns the event of the last restart between the first named operation and the culprit's return, or [].
-
-    A restart of the server that answered the culprit is preferred.
-    """
-    preferred = answerers(trace, verdict)
-    span = range(min(verdict.events, default=0), span_of(trace, verdict).stop)
-    starts = [note for note in trace.notes if note.kind == "boot" and note.value > 1 and note.order in span]
-    return [note.order for note in sorted(starts, key=lambda note: note.host in preferred)[-1:]]
 
 
 def deciding_reply(trace: RunTrace, call: Call) -> Message | None:

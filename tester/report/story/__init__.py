@@ -8,7 +8,8 @@ earlier_events.py   what the verdict's event contradicts
 subject_rows.py     the requests about the key, shard or file that went wrong
 shown_calls.py      what the calls of the code section handled and changed
 futile_attempts.py  one round of the attempts that get nowhere
-background.py       roles, faults, and the time between the events
+interventions.py    what the test did: crashes, closed links, lost and held messages
+background.py       roles, and the time between the events
 concise.py          fewer rows and lanes for parts 1, 5 and 6
 service_labels.py   the labels of those stories
 roles.py            the rows about roles

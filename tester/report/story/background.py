@@ -1,4 +1,4 @@
-"""Adds what the chosen events of a story depend on: the faults, the changes of role, and the time in between."""
+"""Adds what the chosen events of a story depend on: the changes of role, and the time in between."""
 
 from __future__ import annotations
 
@@ -7,186 +7,21 @@ from collections.abc import Collection, Iterator, Sequence
 from itertools import pairwise
 
 from labrpc.base.host_names import group_of
-from labrpc.virtual.held_threads import HELD_CALL_TAG, STALL_TAG
 from tester.base.text import listed
-from tester.judge.trace.faults import HOLD, POWER_LOSS
 from tester.judge.trace.message_text import kind_of
 from tester.judge.trace.packet_text import is_control_packet
-from tester.judge.trace.run_elements import Band, Interval, Message, Note, RunTrace
-from tester.report.causes.chain import Link
-from tester.report.causes.named_events import last_interruption
+from tester.judge.trace.run_elements import Message, RunTrace
 from tester.report.story import wording
 from tester.report.story.draft import Draft
 from tester.report.story.events import ARROWS, Kind, StoryEvent, in_order
 from tester.report.story.roles import RoleChange
 
-__all__ = ["add_faults", "add_held_threads", "add_release_of", "add_roles", "folds", "move_overtaken_arrows"]
+__all__ = ["add_roles", "folds", "move_overtaken_arrows"]
 
-_RETURN_NS = 1_000_000
-"""A call returns within this time of the arrival of its reply."""
 _FOLDED_NS = 250_000_000
 """A longer time between two events gets a row of its own."""
 
 _FILLINGS = {"heartbeat": "heartbeat", "append": "append", "snapshot": "snapshot", "vote": "vote request"}
-
-
-# ------------------------------------------------------------------ faults
-
-
-def add_faults(draft: Draft, suspects: Collection[str]) -> None:
-    """Adds the faults that touch the story. Of `suspects`, more matters than the fate of their messages."""
-    events = sorted(draft.events, key=in_order)
-    for number in last_interruption(draft.trace, draft.verdict):
-        _add_interruption(draft, number)
-    bands = [band for band in draft.trace.bands if band.fault.is_in_stories and band.order <= draft.last]
-    for band in bands:
-        if any(_touches(draft, band, event, suspects) for event in events):
-            _add_band(draft, band, events[-1].order)
-    for one, other in pairwise(events):
-        for host in suspects:
-            _add_last_fault_between(draft, bands, host, range(one.order, other.order))
-    _add_crashes_of_others(draft, events, suspects)
-    _add_crashes_of_receivers(draft, events)
-    _add_power_losses(draft)
-    _remove_replaced_ends(draft)
-
-
-def _touches(draft: Draft, band: Band, event: StoryEvent, suspects: Collection[str]) -> bool:
-    """Whether the fault is in force at `event`, and affects a suspect or one of the event's hosts."""
-    if not band.is_in_force(event.order):
-        return False
-    # Of the other hosts it only matters why their messages get lost.
-    hosts = {*suspects, *event.hosts} if event.kind == Kind.LOST else set(suspects)
-    if band.hosts:
-        return not hosts.isdisjoint(band.hosts) and (len(band.hosts) == 1 or set(band.hosts) == set(event.hosts))
-    return any(_is_cut_off(draft, band, host) for host in hosts) or band.separates(event.hosts)
-
-
-def _is_cut_off(draft: Draft, partition: Band, host: str) -> bool:
-    """Whether `host` is on a side of the partition that lacks a majority of its group."""
-    peers = {server for server in draft.trace.servers if group_of(server) == group_of(host)}
-    return partition.puts_in_minority(host, peers)
-
-
-def _add_band(draft: Draft, band: Band, last: int) -> None:
-    draft.add(wording.fault_begins(band))
-    if band.end_order is not None and band.order < band.end_order <= last:
-        draft.add(wording.fault_ends(band))
-
-
-def _add_last_fault_between(draft: Draft, bands: Sequence[Band], host: str, events: range) -> None:
-    """Adds the last restart of `host` among `events`, and the last other fault that began there."""
-    for note in [note for note in draft.run.notes(host, "boot", "crash", "shutdown") if note.order in events][-1:]:
-        _add_interruption(draft, note.order)
-    for band in [band for band in bands if band.order in events and band.hosts == (host,)][-1:]:
-        _add_band(draft, band, draft.last)
-
-
-def _add_crashes_of_others(draft: Draft, events: Sequence[StoryEvent], suspects: Collection[str]) -> None:
-    """Adds the last crash or restart of each other host, if it happens after the host has entered the story."""
-    entered = {host: event.order for event in reversed(events) for host in event.hosts if host not in suspects}
-    for host, order in entered.items():
-        _add_last_fault_between(draft, (), host, range(order, events[-1].order))
-
-
-def _add_crashes_of_receivers(draft: Draft, events: Sequence[StoryEvent]) -> None:
-    """If a message is lost because its receiver is down, adds the receiver's crash or shutdown."""
-    for lost in (event for event in events if event.kind == Kind.LOST):
-        notes = [note for note in draft.run.notes(lost.target, "boot", "crash", "shutdown") if note.order < lost.order]
-        if notes and notes[-1].kind != "boot":
-            draft.add(wording.note_event(notes[-1]))
-
-
-def _add_power_losses(draft: Draft) -> None:
-    """Adds all that the story's hosts lose in power failures, since nothing says which loss matters.
-
-    If a host has lost nothing during the story, its last power failure before the story is told.
-    """
-    begin = min(event.at for event in draft.events)
-    all_losses = [band for band in draft.trace.bands if band.fault == POWER_LOSS and band.order <= draft.last]
-    for host in dict.fromkeys(host for event in draft.events for host in event.hosts):
-        losses = [loss for loss in all_losses if loss.hosts == (host,)]
-        for loss in losses:
-            if loss.start >= min(begin, losses[-1].start):
-                draft.add(wording.fault_begins(loss))
-                _add_outage(draft, host, loss.order)
-
-
-def _add_outage(draft: Draft, host: str, number: int) -> None:
-    """Adds the crash before event `number`, and the restart after it."""
-    crashes = [note for note in draft.run.notes(host, "crash") if note.order < number]
-    restarts = [note for note in draft.run.notes(host, "boot") if number < note.order <= draft.last]
-    for note in (*crashes[-1:], *restarts[:1]):
-        draft.add(wording.note_event(note))
-
-
-def _add_interruption(draft: Draft, number: int) -> None:
-    """Adds a pause, a crash or a restart. A restart comes with its crash, unless it follows at once."""
-    match draft.element(number):
-        case Band() as band:
-            _add_band(draft, band, draft.last)
-        case Note(kind="boot", value=1):
-            pass
-        case Note(kind="boot") as boot:
-            draft.add(wording.note_event(boot))
-            stops = [note for note in draft.run.notes(boot.host, "crash", "shutdown") if note.order < boot.order]
-            for stop in stops[-1:]:
-                draft.add(wording.note_event(stop))
-        case Note() as stop:
-            draft.add(wording.note_event(stop))
-
-
-def _remove_replaced_ends(draft: Draft) -> None:
-    """If one event ends a partition and begins the next, the story tells only the new one."""
-    begun = {band.order: wording.fault_begins(band).text for band in draft.trace.bands}
-    faults = [event for event in draft.events if event.kind == Kind.FAULT and event.order in begun]
-    told = {event.order for event in faults if event.text == begun[event.order]}
-    for event in faults:
-        if event.order in told and event.text != begun[event.order]:
-            draft.remove(event)
-
-
-# ------------------------------------------------------------------ held threads
-
-
-def add_held_threads(draft: Draft, links: Sequence[Link]) -> None:
-    """Adds where the test's last hold has stopped threads, and when they continued."""
-    waits = _waits_of_the_last_hold(draft)
-    release_times = {link.released_at for link in links}
-    # All threads wait at the same line. If the code of none is shown, the first stands for all.
-    for wait in [wait for wait in waits if wait.end in release_times] or waits[:1]:
-        draft.add(StoryEvent(Kind.FAULT, wait.start, wait.order, wait.lane, wait.text))
-        _add_release(draft, wait)
-    _add_held_calls(draft)
-
-
-def add_release_of(draft: Draft, link: Link) -> StoryEvent | None:
-    """If `link` shows what a held thread did next, adds the end of that hold."""
-    waits = (wait for wait in _waits_of_the_last_hold(draft) if wait.end == link.released_at)
-    return next((_add_release(draft, wait) for wait in waits), None)
-
-
-def _add_release(draft: Draft, wait: Interval) -> StoryEvent | None:
-    if wait.ended_by != "code" or wait.end_order > draft.last:
-        return None
-    return draft.add(StoryEvent(Kind.FAULT, wait.end, wait.end_order, wait.lane, "the held thread continues"))
-
-
-def _add_held_calls(draft: Draft) -> None:
-    """If a late reply in the story reaches a held thread, says so, or the call would seem to ignore its timeout."""
-    returns = [note for note in draft.trace.notes if note.topic == HELD_CALL_TAG and note.order <= draft.last]
-    for arrow in (event for event in draft.events if event.kind == Kind.LATE and returns):
-        reply = draft.element(arrow.order)
-        following = next((note for note in returns if note.host == arrow.target and note.order > arrow.order), None)
-        if isinstance(reply, Message) and reply.reply_to and following and following.at - arrow.at < _RETURN_NS:
-            draft.add_event(following.order)
-
-
-def _waits_of_the_last_hold(draft: Draft) -> list[Interval]:
-    """The earlier holds belong to rounds of the test that have passed."""
-    holds = (band.order for band in draft.trace.bands if band.fault == HOLD and band.order <= draft.last)
-    since = max(holds, default=draft.last)
-    return [wait for wait in draft.trace.intervals if wait.topic == STALL_TAG and since < wait.order <= draft.last]
 
 
 # ------------------------------------------------------------------ roles

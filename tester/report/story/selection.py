@@ -3,7 +3,7 @@
     1. the events of the verdict, of its best clue, and the history of its entry, election or subject
     2. the message that each shown call handles or sends, and what the call changes
     3. if the failure is that nothing happened: one round of the futile attempts
-    4. the faults and the changes of role that these events depend on
+    4. what the test did to the hosts and the operations of these events, and the changes of role
 
 Only step 2 needs a recording of the code. Everything else between two events is folded into one row.
 """
@@ -27,12 +27,13 @@ from tester.report.case import Case
 from tester.report.causes.find_causes import Causes
 from tester.report.causes.named_events import answerers, blamed_session
 from tester.report.story import listing, wording
-from tester.report.story.background import add_faults, add_held_threads, add_roles, folds, move_overtaken_arrows
+from tester.report.story.background import add_roles, folds, move_overtaken_arrows
 from tester.report.story.concise import concise_events, with_group_lanes
 from tester.report.story.draft import Draft
 from tester.report.story.earlier_events import add_earlier_events
 from tester.report.story.events import Kind, Story, StoryEvent, in_order
 from tester.report.story.futile_attempts import add_futile_attempts
+from tester.report.story.interventions import add_interventions
 from tester.report.story.labels import Detail
 from tester.report.story.lanes import LaneStates
 from tester.report.story.shown_calls import add_shown_calls
@@ -78,8 +79,7 @@ def story_of(case: Case, causes: Causes | None = None, remarked: Sequence[int] =
     if all(event.is_failure for event in draft.events):
         _add_last_events(draft)
     suspects = _suspects(draft, causes)
-    add_faults(draft, suspects)
-    add_held_threads(draft, causes.brief_chain)
+    add_interventions(draft, suspects, causes.brief_chain)
     if subject is not None and is_concise:
         move_overtaken_arrows(draft)
         events = concise_events(draft.events, subject)

@@ -13,9 +13,9 @@ from labrpc.base.host_names import is_clerk
 from tester.judge.trace.run_elements import Message, Note
 from tester.report.causes.chain import Link
 from tester.report.causes.find_causes import Causes
-from tester.report.story.background import add_release_of
 from tester.report.story.draft import Draft
 from tester.report.story.events import Kind, StoryEvent
+from tester.report.story.interventions import add_release_of
 from tester.report.story.labels import Detail, label
 from tester.report.story.wording import LATE_NS
 

@@ -24,6 +24,7 @@ from tester.judge.linearizability import rival_events
 from tester.judge.trace.message_text import call_text, request_text, result_text, words
 from tester.judge.trace.packet_text import SOCKET
 from tester.judge.trace.run_elements import Call, Message
+from tester.report.causes.named_events import last_timeout
 from tester.report.timeline.pictures.picture import INDENT, WRONG, Picture, Scene, legend_lines
 
 __all__ = ["operations_picture"]
@@ -54,6 +55,8 @@ def operations_picture(scene: Scene) -> Picture | None:
     if not (named := _named(scene)):
         return None
     calls = [*named, *_earlier(scene, named)]
+    if (timeout := last_timeout(scene.trace, scene.failed_at)) and timeout not in calls:
+        calls.append(timeout)
     groups = []
     for call in calls:
         bars = [_bar(scene, call, is_blamed=call is named[0] or call.end_order in rival_events(scene.verdict))]

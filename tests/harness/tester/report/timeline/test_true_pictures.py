@@ -18,7 +18,7 @@ from tester.judge.linearizability import LINEARIZABLE
 from tester.judge.progress import LEADER_IN_TIME
 from tester.judge.trace.journal_reader import read
 from tester.judge.trace.run_elements import Call
-from tester.report.causes.named_events import answerers, last_interruption
+from tester.report.causes.named_events import answerers
 from tester.report.timeline.pictures.choice import picture_of
 from tester.report.timeline.pictures.log_rows import LACKING, observed_rows, rows_by_messages
 from tester.report.timeline.pictures.picture import Scene
@@ -106,13 +106,13 @@ def get(story, clerk, *answers):
 def test_the_restart_is_that_of_the_server_which_gave_the_wrong_result(afterwards):
     story = Story()
     correct = get(story, "c0", ("1", "OK"))
-    blamed = restart(story, "2")
+    restart(story, "2")
     restart(story, "1")
     wrong = get(story, "c1", ("2", "NO_KEY"), *afterwards)
     verdict = LINEARIZABLE.broken("", "c1", "c0", "1", "2", events=[*correct, *wrong], event=wrong[1])
     trace = read(story.events)
     assert re.findall(r"server (\d) answers", drawn(story, verdict)) == ["1", "2"]
-    assert (answerers(trace, verdict), last_interruption(trace, verdict)) == ({"2"}, [blamed])
+    assert answerers(trace, verdict) == {"2"}
 
 
 @pytest.mark.parametrize("crashes", [False, True])
