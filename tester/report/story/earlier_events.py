@@ -101,9 +101,20 @@ def _add_history_of_entry(draft: Draft, index: int, count: int) -> None:
     for term in terms:
         for append in _deciding_carriers(draft, carriers[term]):
             draft.add_exchange(append.message)
+    if len(terms) > 1:
+        _add_votes_after_apply(draft, index, terms[-1])
     for call, started_index, term in draft.run.starts:
         if started_index == index and (term in terms or not terms) and call.end_order <= draft.last:
             draft.add(wording.call_returns(call))
+
+
+def _add_votes_after_apply(draft: Draft, index: int, term: int) -> None:
+    """If the leader of `term` has replaced an entry at `index` that had been applied, adds its votes."""
+    applies = (note.order for note in draft.trace.notes if note.kind == "apply" and note.value == index)
+    period = range(min(applies, default=draft.last), draft.last)
+    for vote in draft.run.votes:
+        if vote.term == term and vote.granted and not vote.is_pre_vote and vote.message.order in period:
+            draft.add_exchange(vote.message, is_decisive=True)
 
 
 def _carriers_by_term(draft: Draft, index: int) -> dict[int, list[Append]]:

@@ -11,6 +11,7 @@ from tester.judge.progress import SAME_TERM
 from tester.judge.saved_first import VOTE_SAVED
 from tester.judge.trace.journal_reader import read
 from tester.report.case import Case
+from tester.report.causes.find_causes import Causes
 from tester.report.state.server_states import add_recording
 from tester.report.story.events import Kind, Lane, Shape, Story
 from tester.report.story.listing import listing_of
@@ -20,6 +21,7 @@ from tester.report.timeline.diagram_layout import Layout
 from tests.harness.journals import MS
 from tests.harness.tester.report.clues.test_claims import APPEND, VOTE, append, vote
 from tests.harness.tester.report.story.made_up_runs import MadeUpRun, told
+from tests.harness.tester.report.story.test_selection import link
 
 
 class RecordedRun(MadeUpRun):
@@ -36,10 +38,10 @@ class RecordedRun(MadeUpRun):
         self.send("0", "1", APPEND, **append(term, 0))
         self.named_events.append(self.last - 1)
 
-    def recorded_story(self):
+    def recorded_story(self, causes=None):
         trace = read(self.events)
         add_recording(trace, self.recording)
-        return story_of(Case(trace, ASSERTION.broken("", 0, events=self.named_events)))
+        return story_of(Case(trace, ASSERTION.broken("", 0, events=self.named_events)), causes)
 
 
 def test_a_leader_that_ignores_a_newer_term_keeps_its_lane():
@@ -64,6 +66,18 @@ def test_a_leader_that_is_elected_again_is_a_follower_in_between():
     run.named_heartbeat(3)
 
     assert told(run.recorded_story())[1:-1] == ["0 follower, term 2", "0 leader, term 3"]
+
+
+def test_a_follower_that_gets_a_numbered_append_has_a_row_for_its_new_term():
+    run = RecordedRun()
+    run.becomes("1", "F", 1)
+    run.named_heartbeat(1)
+    run.becomes("1", "F", 4)
+    run.named_heartbeat(4)
+    run.named_events.append(run.last)
+    handler = link("1", run.now_ms, handled=run.last - 1, arrival=run.last)
+
+    assert "1 follower, term 4" in told(run.recorded_story(Causes(brief_chain=[handler])))
 
 
 def test_a_reply_whose_call_has_timed_out_and_a_message_on_its_way_have_no_heads():

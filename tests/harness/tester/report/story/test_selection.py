@@ -220,6 +220,20 @@ def test_a_wrong_command_comes_with_both_entries_of_its_index():
     ]
 
 
+def test_a_leader_that_lacks_an_applied_entry_comes_with_the_votes_that_elected_it():
+    run = MadeUpRun()
+    run.elect("0", "1", 1)
+    run.replicate("0", "1", 1, 0, 1)
+    run.apply("0", 1, "old")
+    run.elect("2", "1", 2)
+    run.replicate("2", "1", 2, 0, 2)
+    run.apply("1", 1, "new")
+
+    lines = told(run.story(SAME_COMMAND.broken("", 1, 0, index=1, events=[run.last])))
+
+    assert [line for line in lines if "yes" in line] == ["1>2 yes, term 2"]
+
+
 def test_a_wrong_result_comes_with_the_last_put_and_without_refused_attempts():
     run = MadeUpRun()
     for value in "ab":
@@ -362,3 +376,16 @@ def test_a_clerk_that_never_returns_is_told_by_one_attempt_of_each_kind():
     arrows = [(event.kind, event.target) for event in story.events if event.target]
     assert arrows == [(Kind.LOST, "0"), (Kind.MESSAGE, "1"), (Kind.MESSAGE, "c0")]
     assert told(story)[-2:] == ["clerk 0 sends 40 such requests from 0.102 s on", "x c0 get('k') has not returned"]
+
+
+def test_a_clerk_that_never_asks_the_leader_is_drawn_beside_that_leader():
+    run = MadeUpRun()
+    run.elect("2", "1", 1)
+    run.call("c0", "get", "k")
+    begin = run.last
+    for _ in range(20):
+        run.rpc("c0", "1", "KV.get", {"key": "k"}, err="WRONG_LEADER")
+
+    story = run.story(CALLS_RETURN.broken("", "c0", events=[begin]))
+
+    assert {lane.host for lane in story.lanes} == {"c0", "1", "2"}
