@@ -109,7 +109,6 @@ def _add_bands(draft: Draft, events: Sequence[StoryEvent], suspects: Collection[
     pauses = [band for band in bands if band.fault == PAUSE and band.order in span and band.hosts[0] in accused]
     for pause in pauses[-1:]:
         _add_band(draft, pause, draft.last)
-    _remove_replaced_ends(draft)
 
 
 def _touches(draft: Draft, band: Band, event: StoryEvent, suspects: Collection[str]) -> bool:
@@ -132,17 +131,9 @@ def _is_cut_off(draft: Draft, partition: Band, host: str) -> bool:
 def _add_band(draft: Draft, band: Band, last: int) -> None:
     draft.add(wording.fault_begins(band))
     if band.end_order is not None and band.order < band.end_order <= last:
-        draft.add(wording.fault_ends(band))
-
-
-def _remove_replaced_ends(draft: Draft) -> None:
-    """If one event ends a partition and begins the next, the story tells only the new one."""
-    begun = {band.order: wording.fault_begins(band).text for band in draft.trace.bands}
-    faults = [event for event in draft.events if event.kind == Kind.FAULT and event.order in begun]
-    told = {event.order for event in faults if event.text == begun[event.order]}
-    for event in faults:
-        if event.order in told and event.text != begun[event.order]:
-            draft.remove(event)
+        # One event may end a partition and begin the next, which says more.
+        successor = next((other for other in draft.trace.bands if other.order == band.end_order), None)
+        draft.add(wording.fault_begins(successor) if successor else wording.fault_ends(band))
 
 
 # ------------------------------------------------------------------ crashes
