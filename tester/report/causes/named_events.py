@@ -10,18 +10,16 @@ from tester.clusters.clerks import RIGHT_RESULT
 from tester.judge.clerk_rules import JUSTIFIED_MAYBE
 from tester.judge.linearizability import LINEARIZABLE
 from tester.judge.operation_story import FINAL_ERRS
-from tester.judge.progress import APPLIED_IN_TIME
 from tester.judge.trace.message_text import ending_verb
 from tester.judge.trace.packet_text import packet_of
 from tester.judge.trace.payload_decoding import err_of
-from tester.judge.trace.run_elements import Call, Message, RoleSpan, RunTrace
+from tester.judge.trace.run_elements import Call, Message, RunTrace
 from tester.judge.trace.socket_exchanges import answers_of_a_session
 from tester.report.topics import topic_of
 
 __all__ = [
     "answerers",
     "blamed_session",
-    "changes_of_leader",
     "deciding_reply",
     "last_timeout",
     "named_events",
@@ -76,33 +74,6 @@ def last_timeout(trace: RunTrace, until: int) -> Call | None:
     """Returns the last operation that has raised by event `until`. It may have had its effect, or a part of it."""
     raised = [call for call in trace.calls if call.end_order <= until and ending_verb(call.result) == "raises"]
     return raised[-1] if raised else None
-
-
-def changes_of_leader(trace: RunTrace, verdict: Verdict) -> list[int]:
-    """If a command was not applied in time, returns the events of the first change of leader after its submission.
-
-    They are the start of the election, the end of the old leadership, and the start of the new one. A new leader may
-    overwrite the command, and the heartbeats at the end of the run would not show that. Returns [] if the verdict
-    blames one follower's refusals.
-    """
-    if not (verdict.breaks(APPLIED_IN_TIME) and verdict.events) or "follower" in verdict.facts:
-        return []
-    since = min(verdict.events)
-    return _first_change_of_leader([span for span in trace.roles if span.order > since], _leaders_at(trace, since))
-
-
-def _leaders_at(trace: RunTrace, order: int) -> set[str]:
-    roles = {span.lane: span.role for span in trace.roles if span.order <= order}
-    return {server for server, role in roles.items() if role == "L"}
-
-
-def _first_change_of_leader(spans: list[RoleSpan], leaders: set[str]) -> list[int]:
-    """Returns those events of `changes_of_leader` that `spans` contain. `leaders` led before these spans."""
-    stepped_down = [span.order for span in spans if span.role == "F" and span.lane in leaders][:1]
-    took_over = [span.order for span in spans if span.role == "L"][:1]
-    change = [*stepped_down, *took_over]
-    elections = [span.order for span in spans if span.role == "C" and span.order < min(change, default=0)]
-    return [*elections[-1:], *change]
 
 
 def deciding_reply(trace: RunTrace, call: Call) -> Message | None:

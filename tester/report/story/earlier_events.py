@@ -8,9 +8,10 @@ from __future__ import annotations
 
 from tester.judge.applied_commands import IN_ORDER, SAME_COMMAND, SNAPSHOT_AHEAD, SNAPSHOT_STATE
 from tester.judge.commitment import ON_A_MAJORITY, OWN_TERM
+from tester.judge.progress import APPLIED_IN_TIME
 from tester.judge.trace.raft_exchanges import Append
 from tester.judge.trace.run_elements import Note
-from tester.report.causes.named_events import answerers, changes_of_leader
+from tester.report.causes.named_events import answerers
 from tester.report.story import wording
 from tester.report.story.draft import Draft
 from tester.report.story.events import Kind, StoryEvent
@@ -76,11 +77,13 @@ def _add_previous_apply(draft: Draft) -> None:
 
 def _add_changes_of_role(draft: Draft) -> None:
     """Adds the accused server's candidacy in the verdict's term, and a new leader that may have dropped an entry."""
-    events = changes_of_leader(draft.trace, draft.verdict)
-    wanted_roles = {(span.lane, span.role, span.term) for span in draft.trace.roles if span.order in events}
-    wanted_roles.add((draft.run.host, "C", draft.verdict.term))
-    for change in draft.role_changes:
-        if change.is_news and (change.host, change.role, change.term) in wanted_roles and change.at <= draft.end:
+    verdict, end = draft.verdict, draft.end
+    changes = [change for change in draft.role_changes if change.at <= end]
+    for change in changes:
+        if (change.host, change.role, change.term) == (draft.run.host, "C", verdict.term):
+            draft.add(change.event())
+    if verdict.breaks(APPLIED_IN_TIME) and verdict.events and "follower" not in verdict.facts:
+        for change in [change for change in changes if change.role == "L" and change.order > min(verdict.events)][:1]:
             draft.add(change.event())
 
 

@@ -8,7 +8,6 @@ import pytest
 
 from tester.clusters.own_cluster import ClassCluster
 from tester.judge.elections import ONE_VOTE
-from tester.report.causes.named_events import changes_of_leader
 from tests.harness.audit.failures import CATCHES, failure_of
 from tests.harness.solutions import changed_reference, plant_mutant
 from tests.harness.tester.report.failures.test_first_call import report_of
@@ -60,8 +59,6 @@ def test_a_refusal_that_a_finding_names_leads_to_the_leaders_handling_of_it(repo
 
 def test_the_timeline_of_a_late_command_has_the_change_of_leader_after_its_submission(report):
     found = report("leader-without-progress-steps-down")
-    roles = {span.order: span.role for span in found.trace.roles}
-    assert [roles[event] for event in changes_of_leader(found.trace, found.verdict)] == ["C", "F", "L"]
     assert "leader, term 2" in [event.text for event in found.story.events]
 
 
