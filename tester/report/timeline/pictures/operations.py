@@ -99,7 +99,7 @@ def _bar(scene: Scene, call: Call, *, is_blamed: bool) -> _Bar:
     result = "returns" if call.result is None else f"→ {words(call.result, 40)}"
     text += f" {result} at {seconds(call.end)}"
     if took > _LONG_NS:
-        text += f", after {took / 1e9:.1f} s"
+        text += f" (took {took / 1e9:.1f} s)"
     return _Bar(call.host, call.order, call.end_order, "├─┤", text, is_blamed)
 
 
