@@ -135,7 +135,8 @@ class PlainValues:
             return f"{{{', '.join(_within(members, count, room))}}}" if count else "set()"
         if base is tuple:
             parts = (self.text(item, room // 2) for item in tuple.__iter__(value))
-            return f"({', '.join(_within(parts, count, room))})"
+            comma = "," if count == 1 else ""
+            return f"({', '.join(_within(parts, count, room))}{comma})"
         parts = (self.text(item, room // 2) for item in base.__reversed__(value))
         return f"[{', '.join(reversed(_within(parts, count, room)))}]"
 

@@ -145,3 +145,8 @@ def test_the_run_stays_the_same_and_its_events_have_lines(test):
 )
 def test_both_parts_of_a_pair_are_shown(value, text):
     assert PlainValues([]).brief(value) == text
+
+
+@pytest.mark.parametrize("value", [(), (7,), (7, 8), [(7,)]], ids=repr)
+def test_a_tuple_is_written_as_in_python(value):
+    assert PlainValues([]).text(value) == repr(value)
