@@ -216,7 +216,7 @@ def test_a_loss_long_before_the_failure_does_not_replace_the_code(tmp_path):
 def test_a_short_stall_by_the_test_is_not_given_as_the_reason_for_stuck_work(state, is_named):
     waits = {"0": [Wait(Origin(990 * MS, "0", "ticker", ("raft/raft.py:1",), 0, 0), state)]}
     trace = read([Booted(0, "0", 1, 0, 0)], end=1000 * MS)
-    finding = stuck_work(trace, HANDLERS_RETURN.broken("", "0"), waits, SourceFacts({}))
+    finding = stuck_work(Case(trace, HANDLERS_RETURN.broken("", "0")), waits, SourceFacts({}))
     assert (state in finding.text) == is_named
 
 
@@ -225,7 +225,7 @@ def test_a_thread_that_has_just_come_to_a_lock_is_not_said_to_wait_for_it(since_
     handler, holder = (Origin(since_ms * MS, "0", name, ("rsm.py:1",), 0, 0) for name in ("KV.get", "replicator"))
     waits = {"0": [Wait(handler, "waits for Raft.mu, held by replicator", holder)]}
     trace = read([Booted(0, "0", 1, 0, 0)], end=1000 * MS)
-    finding = stuck_work(trace, HANDLERS_RETURN.broken("", "0"), waits, SourceFacts({}))
+    finding = stuck_work(Case(trace, HANDLERS_RETURN.broken("", "0")), waits, SourceFacts({}))
     assert (holder in finding.origins, "held by" in finding.text) == (is_stuck, is_stuck)
 
 
@@ -246,7 +246,7 @@ def test_a_finding_takes_a_role_and_a_log_only_from_the_observed_state(states, t
     trace = dataclasses.replace(read(run.events), states=states)
     waits = {"0": [Wait(Origin(0, "0", f"{CALL}submit", ("rsm.py:1",), 0, 0), "waits for an Event")]}
 
-    assert stuck_work(trace, CALLS_RETURN.broken("", "0"), waits, SourceFacts({})).text.startswith(f"{text};")
+    assert stuck_work(Case(trace, CALLS_RETURN.broken("", "0")), waits, SourceFacts({})).text.startswith(f"{text};")
 
 
 @pytest.mark.parametrize(
