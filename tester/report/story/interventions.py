@@ -149,8 +149,7 @@ def _add_outages(
     entry_by_host = {host: event.order for event in reversed(events) for host in event.hosts}
     entry_by_host |= dict.fromkeys(suspects, events[0].order)
     if has_own_protocol:  # nothing says which server is to blame, and it may even be one without an event
-        crashed = [note.host for note in draft.trace.notes if note.kind == "crash" and note.order <= draft.last]
-        entry_by_host = dict.fromkeys([*entry_by_host, *crashed[-1:]], 0)
+        entry_by_host = dict.fromkeys([*entry_by_host, *_crashed_participants(draft)[-1:]], 0)
     else:
         entry_by_host |= dict.fromkeys(_accused(draft, suspects), span_of(draft.trace, draft.verdict).start)
     for host, entry in entry_by_host.items():
@@ -158,6 +157,13 @@ def _add_outages(
         for event in events if host in suspects else [*lost_messages, events[-1]]:
             _add_last_outage(draft, host, range(entry, min(event.order, draft.last) + 1))
         _add_power_losses(draft, host, events[0].at)
+
+
+def _crashed_participants(draft: Draft) -> list[str]:
+    """Returns the host of each crash before the failure. A host that has exchanged no message cannot have mattered."""
+    participants = {host for message in draft.trace.messages.values() for host in (message.source, message.target)}
+    crashes = (note for note in draft.trace.notes if note.kind == "crash" and note.order <= draft.last)
+    return [crash.host for crash in crashes if crash.host in participants]
 
 
 def _add_last_outage(draft: Draft, host: str, period: range) -> None:
