@@ -63,12 +63,13 @@ def _row(of_kind: Kind, **values: Any) -> Change:
 
 
 def _texts(old: str, new: str) -> Change:
-    """Replaces a text in the story's rows and in the picture."""
+    """Replaces a text in the story's rows, and in the picture if there is one."""
 
     def change(report: Report) -> Report:
         rows = [replace(row, text=row.text.replace(old, new)) for row in report.story.events]
-        lines = [Text(line.plain.replace(old, new)) for line in report.picture.lines]
-        picture = report.picture._replace(title=report.picture.title.replace(old, new), lines=lines)
+        if (picture := report.picture) is not None:
+            lines = [Text(line.plain.replace(old, new)) for line in picture.lines]
+            picture = picture._replace(title=picture.title.replace(old, new), lines=lines)
         return dataclasses.replace(report, story=replace(report.story, events=rows), picture=picture)
 
     return change

@@ -90,7 +90,7 @@ def test_a_failure_is_reported_and_drawn_and_its_replay_command_shrinks_it(tmp_p
     [replay] = (line for line in printed.splitlines() if line.startswith("replay   pytest "))
     code, shrunk = run_tester("shrink", *shlex.split(replay)[2:], "--budget", "3runs")
     assert code == 0
-    assert "a get saw an outdated version" in shrunk
+    assert "a get of 'k32' wrongly returned NO_KEY" in shrunk  # this outdated state lacks the key altogether
     assert list(Path(".raftlab/shrunk").glob("test_scenario-partition-leader*.json"))
 
 
