@@ -292,7 +292,7 @@ def test_an_overtaken_entry_leads_to_the_snapshot_that_overtook_it(tmp_path):
 def test_a_shown_commit_has_the_arrow_of_its_decision(tmp_path):
     report = of_mutant("read-keys-not-locked", tmp_path)
 
-    assert any(re.fullmatch(r"decide .*: commits=True", event.text) for event in report.story.events)
+    assert any(re.fullmatch(r"decide .* \(answered commits=True\)", event.text) for event in report.story.events)
 
 
 def test_a_leader_whose_constructor_is_stalled_has_a_leaders_lane(tmp_path):
