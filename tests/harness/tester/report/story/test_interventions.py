@@ -58,6 +58,8 @@ def test_an_operation_that_timed_out_is_in_the_story_and_in_the_picture():
 
 def test_in_a_users_own_cluster_the_last_crash_is_told_even_if_its_server_has_no_other_event():
     run = MadeUpRun()
+    operation(run, "write", "1")
+    operation(run, "write", "2")
     restart(run, "1")
     restart(run, "2")
 
