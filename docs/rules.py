@@ -7,6 +7,7 @@ from pathlib import Path
 
 from labrpc.base.verdict import Rule
 from tester.engine.graded import all_tests
+from tester.judge import graded_rules
 
 PAGE = Path(__file__).with_name("rules.md")
 
@@ -60,8 +61,9 @@ Every failure report names one of these rules. Each handout states the requireme
 | advice | A solution should work in a certain way. | It fails only [certain tests](test-details.md#advice), if any. |
 
 The *from* column gives the first part in which a rule can cost points, unless the rule applies to all parts. For
-example, an unsaved vote is a warning in part 2A, but fails the tests of part 2C. A test that belongs to no part, such
-as one that you write yourself, checks the rules of all parts, but accepts a Raft that never saves anything.
+example, an unsaved vote is a warning in part 2A, but fails the tests of part 2C. Advice that no graded test enforces is
+marked "never". A test that belongs to no part, such as one that you write yourself, checks the rules of all parts, but
+accepts a Raft that never saves anything.
 
 A test also fails if its *subject*, the situation that it was written to check, never occurs. Before it fails for this
 reason, the test takes extra steps to cause the situation. A test's `@about` decorator lists its subjects.
@@ -92,13 +94,23 @@ If you doubt a verdict, search the packages `tester` and `labrpc` for the rule's
 `infers` of its declaration describe the evidence."""
 
 
+def first_costly_part(rule: Rule) -> str:
+    """Returns the first part in which violating `rule` can cost points, "" for all parts, or "never"."""
+    if rule.kind != "advice" or not rule.part:
+        return rule.part
+    # Advice fails only the tests that are about it, and the tests that raise its verdict themselves.
+    is_topic = any(rule in test.topics.scope.about for test in all_tests())
+    is_raised_by_a_test = rule in vars(graded_rules).values()
+    return rule.part if is_topic or is_raised_by_a_test else "never"
+
+
 def _table(rules: list[Rule]) -> list[str]:
     """Returns the lines of one section's table, without empty columns."""
     columns = [
         ["rule", *(f"`{rule.name}`" for rule in rules)],
         ["what it requires", *(rule.claim for rule in rules)],
         ["kind", *(rule.kind for rule in rules)],
-        ["from", *(rule.part for rule in rules)],
+        ["from", *map(first_costly_part, rules)],
         # The column "from" already leads to the handout of the rule's own part.
         ["source", *("" if rule.source == f"handout {rule.part}" else rule.source for rule in rules)],
     ]

@@ -111,6 +111,16 @@ def test_each_rule_that_costs_points_has_a_requirement(part):
     assert unstated_rules(part, read_handouts()) == set(), f"state these rules in the handout of part {part.name}"
 
 
+def test_the_page_of_rules_says_never_of_exactly_the_rules_that_cost_no_points():
+    costly = {name for part in LAB_PARTS for name in rules_that_cost_points(part.name)}
+    rules = [rule for rule in declared_rules().values() if rule.part]
+
+    marked = {rule.name for rule in rules if RULES_PAGE["first_costly_part"](rule) == "never"}
+
+    assert "no-late-vote" in marked
+    assert marked == {rule.name for rule in rules} - costly
+
+
 @pytest.mark.parametrize(
     ("name", "rule"),
     [
