@@ -177,6 +177,31 @@ def test_python_on_a_page_runs(block, monkeypatch):
         assert printed.getvalue() == following[0].text
 
 
+def python_outside_of_blocks(text: str) -> list[str]:
+    """Returns the lines of Python that no test reads, because they are only indented or are fenced as text."""
+    rest = re.sub(r"^```(?:python|console|diff)\n.*?^```$", "", text, flags=re.MULTILINE | re.DOTALL)
+    statement = r"from [\w.]+ import .+|import [\w.]+|(?:def|class) \w+.*:|(?:\w+ = )?[\w.]+\([^>\n]*\)(?: +#.*)?"
+    return re.findall(rf"^ *({statement})$", rest, re.MULTILINE)
+
+
+@pytest.mark.parametrize("page", PAGES, ids=lambda page: page.relative_to(ROOT).as_posix())
+def test_all_python_on_a_page_is_in_blocks_that_are_tested(page):
+    assert python_outside_of_blocks(page.read_text(encoding="utf-8")) == [], "put it into a ```python block"
+
+
+@pytest.mark.parametrize(
+    ("text", "found"),
+    [
+        ("Run:\n\n    from a import b\n    c = b(Path())\n", ["from a import b", "c = b(Path())"]),
+        ("```text\nb(1)  # a remark\n```\n", ["b(1)  # a remark"]),
+        ("```python\nimport a\n```\n\n    make test\n", []),
+    ],
+    ids=["indented", "fenced as text", "fenced as Python"],
+)
+def test_python_that_no_test_would_run_is_found(text, found):
+    assert python_outside_of_blocks(text) == found
+
+
 def test_what_is_printed_follows_what_prints_it():
     for number, block in enumerate(OWN):
         if block.mark == "printed":

@@ -95,11 +95,11 @@ def test_a_client_prints_what_a_page_says(block, nodes, quick_disks, tmp_path):
 @pytest.mark.parametrize("block", of_kind("python", "cluster"), ids=Block.test_id)
 def test_a_client_in_python_does_what_a_page_says(block, nodes, quick_disks, monkeypatch):
     monkeypatch.setenv("KVRAFT_NODES", nodes)
+    code = block.text.replace("port=9199", "port=0")  # any free port
     with contextlib.redirect_stdout(io.StringIO()) as printed:
-        exec(compile(block.text, str(block), "exec"), ModuleType("page").__dict__)
-    shown = OWN[OWN.index(block) + 1]
-    assert shown.mark == "printed"
-    assert printed.getvalue() == shown.text
+        exec(compile(code, str(block), "exec"), ModuleType("page").__dict__)
+    following = OWN[OWN.index(block) + 1]
+    assert printed.getvalue() == (following.text if following.mark == "printed" else "")
 
 
 @pytest.mark.exhaustive
