@@ -17,7 +17,7 @@ from tester.base import stored_files
 __all__ = ["DEFAULT_RUNS", "FULL_RUNS", "TunedPart", "TunedTest", "run_count", "table_names", "tuned_table"]
 
 DEFAULT_RUNS = 4
-"""The runs of a test if the course sets no number. Most tests script their faults, so more seeds rarely find more."""
+"""The runs of a test if the course sets no number. A few runs catch nearly as many mutants as 20 do."""
 
 FULL_RUNS = 20
 """The runs of a test that depends on chance or measures a pass rate. Up to version 0.7.0, every test had as many."""
