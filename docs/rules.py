@@ -48,8 +48,8 @@ _INTRODUCTIONS = {
 
 _HEAD = """# The rules
 
-Every failure report names one of these rules. Each handout states the requirements of its part, and
-[Details of the tests](test-details.md) gives the thresholds and exemptions. Sections and figures are those of the
+Every failure report names one of these rules. Each handout states the requirements and limits of its part, and
+[Details of the tests](test-details.md) gives the exemptions. Sections and figures are those of the
 [extended Raft paper](https://raft.github.io/raft.pdf).
 
 ## What a broken rule costs

@@ -54,7 +54,7 @@ PROMISES = {
         "1A",
     ),
     "slow repair": Promise(
-        "test-details.md",
+        "handouts/2b.md",
         "All other tests leave enough time for a leader that decreases `next_index` by one for each rejection",
         with_slow_repair,
         "2A 2B 2C 2D 3B 4A 4B 5A 5B 5C 6A 6B",
@@ -74,7 +74,7 @@ PROMISES = {
         "2A 2B 2C 2D",
     ),
     "impatient lock": Promise(
-        "test-details.md",
+        "handouts/3a.md",
         "Sending more fails only `test_lock_one_client`.",
         mutant("lock-without-pause"),
         "3A",
