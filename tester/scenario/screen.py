@@ -17,7 +17,7 @@ from tester.base.text import shortened
 from tester.scenario.load_statistics import LoadStatistics, throughput_of
 from tester.scenario.recoveries import Happened, judge_recoveries
 
-__all__ = ["Moment", "Screen", "ServerState", "line", "overview"]
+__all__ = ["Moment", "Screen", "ServerState", "line", "overview", "rows_of"]
 
 _COLUMNS = 56
 _COLUMN_SECONDS = 0.25
@@ -89,7 +89,7 @@ class Screen:
             self._print_lines(moment)
         elif time.monotonic() >= self._drawn_at + _COLUMN_SECONDS:
             self._drawn_at = time.monotonic()
-            rows = list(_rows(moment))
+            rows = list(rows_of(moment))
             if len(rows) > min(self._console.height, _ROWS):
                 rows = [row for row in rows if row]
             self._live.update(Group(*rows), refresh=True)
@@ -119,7 +119,8 @@ def overview(moment: Moment) -> Iterator[Text]:
     yield _time_axis(0, width, every=_COLUMNS // 4)
 
 
-def _rows(moment: Moment) -> Iterator[Text]:
+def rows_of(moment: Moment) -> Iterator[Text]:
+    """Yields the rows of the screen that a terminal shows at `moment`."""
     # The charts move by whole seconds, so that the labels of the time axis stay round.
     begin = max(math.ceil(moment.now - _COLUMNS * _COLUMN_SECONDS), 0)
     starts = (begin + column * _COLUMN_SECONDS for column in range(_COLUMNS))

@@ -2,7 +2,7 @@
 
 The picture has its own background, follows the reader's light or dark scheme, and loads nothing. It looks right in any
 monospaced font, because every piece of text has a fixed position, and long pieces also have a fixed width. Lanes,
-arrows and boxes are shapes, because a font's own lines would leave a gap between two rows.
+arrows, boxes and bars are shapes, because a font's own lines would leave a gap between two rows.
 """
 
 from __future__ import annotations
@@ -33,7 +33,9 @@ _DASH = 0.6
 _CORNERS = {"╭": (1, 1), "╮": (-1, 1), "╰": (1, -1), "╯": (-1, -1)}
 """The directions, rightwards and downwards, in which the two arms of each corner of a box leave its cell's middle."""
 
-_SIGNS = "".join([*_LANES, *_CORNERS, "►◄"])
+_BARS = "▁▂▃▄▅▆▇█"
+
+_SIGNS = "".join([*_LANES, *_CORNERS, _BARS, "►◄"])
 _WORD = rf"[^\s─╌{_SIGNS}]+"
 _PARTS = re.compile(rf"(?P<shape>─+|╌+|[{_SIGNS}])|{_WORD}(?: {_WORD})*")
 """A shape, or words with single spaces between them. The width of a wider gap would depend on the font."""
@@ -91,7 +93,7 @@ def _line(line: Text, number: int, console: Console) -> Iterator[str]:
 
 
 def _outline(shape: str, left: float, top: int) -> str:
-    """Returns the path of one row of a lane, of a whole shaft, of an arrow's head, or of a box's corner."""
+    """Returns the path of one row of a lane, of a whole shaft, of an arrow's head, of a box's corner, or of a bar."""
     middle = top + _LINE / 2
     if shape == "►":
         return f"M{left:.1f} {middle - 4:g}l{_CHARACTER} 4l-{_CHARACTER} 4z"
@@ -102,6 +104,8 @@ def _outline(shape: str, left: float, top: int) -> str:
         centre = left + _CHARACTER / 2
         across = _rectangle(centre, middle - _SHAFT / 2, rightwards * _CHARACTER / 2, _SHAFT)
         return across + _rectangle(centre - 0.5, middle, 1, downwards * _LINE / 2)
+    if shape in _BARS:
+        return _rectangle(left, top + _LINE, _CHARACTER, -_LINE * (_BARS.index(shape) + 1) / len(_BARS))
     if shape in _LANES:
         thickness, dashes = _LANES[shape]
         x, step = left + (_CHARACTER - thickness) / 2, _LINE / dashes

@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 import re
+import subprocess
+import sys
 from typing import Any
 
 import pytest
@@ -63,38 +65,45 @@ def table_rows(page: str, heading: str) -> list[list[str]]:
     return [[cell.strip() for cell in row.split("|")[1:-1]] for row in table.strip().splitlines()[2:]]
 
 
-def headline(name: str) -> str:
-    """Returns the README's point about how well raftlab works that begins with the bold `name`."""
-    return section("README.md", "How well it works").split(f"- **{name}.** ")[1].partition(" - **")[0]
+def headline(question: str) -> str:
+    """Returns the README's answer to a question about how well raftlab works."""
+    return dict(table_rows("README.md", "How well it works"))[question]
 
 
 def test_the_readme_gives_the_times_of_the_page_on_speed():
     ours, mit = re.findall(r"takes? (\d+) s\b", section(SPEED, "Running the tests"))[:2]
-    assert f"takes {ours} s, compared with {mit} s" in headline("Speed")
+    assert f"take {ours} s, against {mit} s" in headline("How fast are the tests?")
 
     parts = [int(seconds) for part, seconds, *_ in table_rows(SPEED, "Running the tests") if part.startswith("2")]
     assert sum(parts) == pytest.approx(int(ours), abs=len(parts) / 2), "the table rounds each part to a second"
 
 
-def test_the_readme_gives_the_bugs_that_the_default_number_of_runs_caught():
-    caught = dict(table_rows(QUALITY, "New bugs"))
-    assert f"With four runs, the tests caught {caught['4']} " in headline("Bugs found")
+def test_the_readme_gives_the_bugs_that_the_tests_caught():
+    [caught] = re.findall(r"caught \d+ of the \d+ unsafe mistakes", section(QUALITY, "New bugs"))
+    assert caught in headline("Do the tests find real bugs?")
 
 
 def test_the_readme_gives_the_figures_about_reports():
-    page = section(QUALITY, "Reports")
-    [cited] = re.findall(r"For \d+ of the \d+ mistakes", page)
-    [false] = re.findall(r"(\d+) of the reports contained a false statement", page)
-    assert cited in headline("Reports")
-    assert f"However, {false} of these" in headline("Reports")
+    [(sample, cited, _), _] = table_rows(QUALITY, "Reports")
+    [false] = re.findall(r"(\d+) contained a false statement", section(QUALITY, "Reports"))
+    answer = headline("Do reports lead to the bug?")
+    assert f"For {sample.removeprefix('the ')}, {cited} reports cited the faulty line, and {false} had" in answer
 
 
 def test_the_readme_gives_the_figures_about_real_solutions():
     rows = table_rows(QUALITY, "Real solutions")
     ports = sum(int(row[1]) for row in rows)
     is_fair = all(row[-1] == "0" for row in rows)
-    assert f"Of {ports} public solutions" in headline("Fairness")
-    assert ("none lost points" in headline("Fairness")) == is_fair
+    assert headline("Is the grading fair?").startswith(f"{ports} ports")
+    assert ("lost no point" in headline("Is the grading fair?")) == is_fair
+
+
+def test_the_readme_shows_the_screen_of_a_real_scenario(tmp_path):
+    script = ROOT / "docs" / "figures" / "scenario_screen.py"
+    subprocess.run([sys.executable, script, tmp_path / "screen.svg"], check=True)
+
+    assert (tmp_path / "screen.svg").read_bytes() == script.with_suffix(".svg").read_bytes(), "run: make figures"
+    assert "(docs/figures/scenario_screen.svg)" in (ROOT / "README.md").read_text(encoding="utf-8")
 
 
 def test_the_readme_gives_the_hours_for_grading_submissions_that_poll():

@@ -21,9 +21,9 @@ def test_a_label_keeps_its_column_between_the_shapes_of_its_arrow() -> None:
     assert float(label.attrib["x"]) == pytest.approx(12 + 5 * 7.8)
 
 
-def test_each_kind_of_lane_arrow_and_corner_has_a_shape_of_its_own() -> None:
-    outlines = [path.attrib["d"] for sign in "│┃╏┊─╌►◄╭╮╰╯" for path in drawn("path", Text(sign))]
-    assert len(set(outlines)) == len(outlines) == 12
+def test_each_kind_of_lane_arrow_corner_and_bar_has_a_shape_of_its_own() -> None:
+    outlines = [path.attrib["d"] for sign in "│┃╏┊─╌►◄╭╮╰╯▁▄█" for path in drawn("path", Text(sign))]
+    assert len(set(outlines)) == len(outlines) == 15
 
 
 def test_a_shape_has_the_colour_of_its_text() -> None:
