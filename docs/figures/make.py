@@ -16,6 +16,7 @@ import forgetful_snapshot
 import forgotten_vote
 import grading_run
 import half_a_transfer
+import job_data_flow
 import layers
 import moving_shard
 import one_request
@@ -40,6 +41,7 @@ FIGURES = (
     forgotten_vote,
     grading_run,
     half_a_transfer,
+    job_data_flow,
     layers,
     moving_shard,
     one_request,
