@@ -92,11 +92,15 @@ _STORY = re.compile(r"<!-- story: (?P<name>[\w-]+)/report -->\n.*?<!-- end -->\n
 
 
 def on_config(app: Any, config: Any) -> None:
-    """Leaves the pages that students do not receive out of their site."""
+    """Leaves the pages that students do not receive out of their site, and arranges the sidebar."""
+    released = load_manifest(DOCS.parent).released()
+    pages = {file.relative_to(DOCS).with_suffix("").as_posix() for file in DOCS.rglob("*.md")}
+    students_pages = {page for page in pages if f"docs/{page}.md" in released}
     if app.tags.has("students"):
-        released = {"docs/index.md", *load_manifest(DOCS.parent).released()}
-        pages = (page.relative_to(DOCS).as_posix() for page in DOCS.rglob("*.md"))
-        config.exclude_patterns += [page for page in pages if f"docs/{page}" not in released]
+        left_out = pages - {"index", *students_pages}
+        config.exclude_patterns += [f"{page}.md" for page in sorted(left_out)]
+        pages -= left_out
+    config.branches = navigation.branches(pages, students_pages)
 
 
 def on_source(app: Any, docname: str, source: list[str]) -> None:
@@ -118,7 +122,7 @@ def on_source(app: Any, docname: str, source: list[str]) -> None:
     elif docname == "index" and (HANDOUTS / "all.pdf").exists():
         link = '<a href="print/all.pdf">all handouts as one PDF</a>, <a href="print/index.html">each of them</a>'
         text = text.replace("<!-- print -->", f'<p class="print">To print: {link}.</p>')
-    source[0] = text + navigation.toctree(docname, [page.removesuffix(".md") for page in app.config.exclude_patterns])
+    source[0] = navigation.with_toctree(docname, text, app.config.branches)
 
 
 def _frame(folder: Path, name: str, title: str) -> str:
@@ -199,6 +203,7 @@ def on_finished(app: Any, error: Exception | None) -> None:
 
 
 def setup(app: Any) -> None:
+    app.add_config_value("branches", {}, "env")  # if the sidebar changes, Sphinx reads all pages again
     app.connect("config-inited", on_config)
     app.connect("builder-inited", on_start)
     app.connect("source-read", on_source)

@@ -2,12 +2,17 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection
+import re
+from collections.abc import Collection, Mapping, Sequence
+from fnmatch import fnmatchcase
+from typing import NamedTuple
 
-__all__ = ["SECTIONS", "toctree"]
+from tester.instructor.printing.menu import GUIDE, students_menu
+
+__all__ = ["SECTIONS", "Branch", "branches", "with_toctree"]
 
 SECTIONS = {
-    "guides/student": "For students",
+    GUIDE: "For students",
     "teaching/index": "For instructors",
     "simulator/index": "Testing your own servers",
     "service/index": "Running the service",
@@ -16,25 +21,53 @@ SECTIONS = {
 
 _BELOW = {
     "index": " ".join(SECTIONS),
-    "guides/student": """
-        handouts/0 handouts/threads handouts/[1-9]* handouts/asyncio handouts/simulator handouts/storms
-        guides/debugging guides/hunting guides/play guides/scenarios guides/porcupine
-        command-line grading interfaces rules test-details glossary crosswalk sandbox journal
-    """,
     "teaching/index": """
         teaching/course teaching/handouts teaching/answers/index teaching/grading-a-class teaching/language-models
         teaching/uploads teaching/moodle teaching/canvas teaching/gradescope teaching/github teaching/extending
-        teaching/lab-from-a-clone gallery/README
+        teaching/lab-from-a-clone sandbox gallery/README
     """,
     "teaching/answers/index": "teaching/answers/[1-9]* teaching/answers/scenarios teaching/answers/check-off",
-    "simulator/index": "simulator/own-cluster simulator/simulated-hosts simulator/grpc",
+    "simulator/index": "simulator/own-cluster simulator/simulated-hosts simulator/grpc guides/porcupine journal",
     "service/index": "service/clients service/operations service/metrics service/scenarios service/design",
-    "about/quality": "about/speed about/other-labs about/architecture about/public changelog reference/*",
+    "about/quality": "about/speed about/other-labs crosswalk about/architecture about/public changelog reference/*",
 }
+"""A page that students receive is listed here if it is mainly for other readers. A site that lacks the section of
+those readers has the page in the students' menu."""
 
 
-def toctree(page: str, excluded: Collection[str]) -> str:
-    """Returns the hidden table of contents to append to `page`, without the pages that this site lacks."""
-    below = [name for name in _BELOW.get(page, "").split() if name not in excluded]
-    entries = "".join(f"{SECTIONS[name]} </{name}>\n" if name in SECTIONS else f"/{name}\n" for name in below)
-    return f"\n```{{toctree}}\n:hidden:\n:glob:\n\n{entries}```\n" if entries else ""
+class Branch(NamedTuple):
+    """The pages that are folded below one page. Only a page that is generated for a group has a `title`."""
+
+    below: Sequence[str]
+    title: str = ""
+
+
+def branches(pages: Collection[str], students_pages: Collection[str]) -> dict[str, Branch]:
+    """Returns the branch of each page that has one, in a site that consists of `pages`."""
+    branch_by_page = {}
+    for page, patterns in _BELOW.items():
+        if page in pages:
+            below = [name for pattern in patterns.split() for name in sorted(pages) if fnmatchcase(name, pattern)]
+            branch_by_page[page] = Branch(below)
+
+    placed = {name for branch in branch_by_page.values() for name in branch.below}
+    entries = []
+    for entry in students_menu({*students_pages} - placed):
+        # Sphinx needs a file for each page, so the group "The key/value store" has menu/the-key-value-store.rst.
+        page = entry.page or "menu/" + re.sub(r"\W+", "-", entry.title.lower())
+        branch_by_page[page] = Branch(entry.below, entry.title)
+        entries.append(page)
+    branch_by_page[GUIDE] = Branch(entries)
+    return branch_by_page
+
+
+def with_toctree(page: str, text: str, branch_by_page: Mapping[str, Branch]) -> str:
+    """Adds a hidden table of contents to the `text` of `page`. The page of a group becomes a title and a list."""
+    below, title = branch_by_page.get(page, Branch([]))
+    entries = [f"{SECTIONS[name]} </{name}>\n" if name in SECTIONS else f"/{name}\n" for name in below]
+    if title:
+        indented = "".join(f"   {entry}" for entry in entries)
+        return f"{title}\n{'=' * len(title)}\n\n.. toctree::\n   :titlesonly:\n\n{indented}"
+    if entries:
+        return f"{text}\n```{{toctree}}\n:hidden:\n\n{''.join(entries)}```\n"
+    return text

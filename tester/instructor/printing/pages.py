@@ -24,6 +24,7 @@ from pygments.lexers import get_lexer_by_name
 from pygments.util import ClassNotFound
 
 from tester.course.update.handout_headers import HANDOUTS, handout_of, title_of
+from tester.instructor.printing.menu import GUIDE, students_menu
 from tester.instructor.release.page_links import WEB_ADDRESS, target_of
 
 __all__ = ["ATTACHMENTS", "GENERATOR", "Pages", "light", "name_of", "place_on_site"]
@@ -68,21 +69,18 @@ class Pages:
 
     @property
     def files(self) -> list[str]:
-        """The paths of all pages. The handouts come first, in the course's order, each before its further pages."""
+        """The paths of all pages. The handouts are in the course's order, each before its further pages."""
         files = (file for file in self.tree if file.startswith("docs/") and file.endswith(".md"))
-        return sorted(files, key=lambda file: (not file.startswith(f"{HANDOUTS}/"), name_of(file)))
+        return sorted(files, key=name_of)
 
     def site(self, printed: Sequence[str]) -> dict[str, str]:
         """Returns the website's files by name. Its front page links to the PDF files of the pages in `printed`."""
         addresses = {file: f"{quote(name_of(file))}.html" for file in self.files}
         addresses |= {file: quote(place_on_site(file)) for file in self.attachments}
         site = {f"{name_of(file)}.html": self._on_the_web(file, addresses) for file in self.files}
-        rows = {file: f'<a href="{addresses[file]}">{self._title(file)}</a>' for file in self.files}
-        handouts = [f'{rows.pop(file)} (<a href="{quote(name_of(file))}.pdf">PDF</a>)' for file in printed]
+        front = f"<h1>{self._heading}</h1>{self._version}{self._menu(addresses, printed)}"
         if printed:
-            handouts.append('<a href="all.pdf">All of these as one PDF file</a>')
-        further = f"<h2>Further pages</h2>{_list([*rows.values()])}" if printed else _list([*rows.values()])
-        front = f"<h1>{self._heading}</h1>{self._version}{_list(handouts) if printed else ''}{further}"
+            front += '<p><a href="all.pdf">All handouts as one PDF file</a></p>'
         front += self._list_of_attachments(addresses)
         return {"index.html": self._document(self._heading, front), **site}
 
@@ -109,6 +107,24 @@ class Pages:
     @property
     def _version(self) -> str:
         return f'<p class="of">raftlab {tomllib.loads(self.tree["pyproject.toml"].decode())["project"]["version"]}</p>'
+
+    def _menu(self, addresses: Mapping[str, str], printed: Sequence[str]) -> str:
+        link_by_page = {}
+        for file in self.files:
+            link = f'<a href="{addresses[file]}">{self._title(file)}</a>'
+            if file in printed:
+                link += f' (<a href="{quote(name_of(file))}.pdf">PDF</a>)'
+            link_by_page[file.removeprefix("docs/").removesuffix(".md")] = link
+        entries = []
+        for entry in students_menu(link_by_page):
+            label = link_by_page[entry.page] if entry.page else entry.title
+            if entry.below:
+                links = [link_by_page[page] for page in entry.below]
+                entries.append(f"<details><summary>{label}</summary>{_list(links)}</details>")
+            else:
+                entries.append(label)
+        guide = f"<p>Start here: {link_by_page[GUIDE]}</p>" if GUIDE in link_by_page else ""
+        return f'{guide}<div class="menu">{_list(entries)}</div>'
 
     def _list_of_attachments(self, addresses: Mapping[str, str]) -> str:
         links = [f'<a href="{addresses[file]}">{escape(posixpath.basename(file))}</a>' for file in self.attachments]

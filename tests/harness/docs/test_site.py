@@ -25,7 +25,8 @@ from tests.harness.docs.documents import DOCS, ROOT
 from tests.harness.pages import IN_LIGHT_AND_DARK, Page
 
 FIGURES = DOCS / "figures"
-DRAWINGS = sorted(set(FIGURES.glob("*.svg")) - {FIGURES / "demo_report.svg"})  # that one shows a terminal
+TERMINALS = {FIGURES / "demo_report.svg", FIGURES / "scenario_screen.svg"}
+DRAWINGS = sorted(set(FIGURES.glob("*.svg")) - TERMINALS)
 
 
 def script(folder: Path, name: str, monkeypatch: pytest.MonkeyPatch) -> ModuleType:
@@ -41,6 +42,11 @@ def script(folder: Path, name: str, monkeypatch: pytest.MonkeyPatch) -> ModuleTy
 def site(tmp_path_factory) -> Path:
     """The site, as `make docs` makes it."""
     return built(tmp_path_factory.mktemp("site"))
+
+
+@pytest.fixture(scope="module")
+def students_site(tmp_path_factory) -> Path:
+    return built(tmp_path_factory.mktemp("students"), "-t", "students")
 
 
 def built(out: Path, *options: str) -> Path:
@@ -98,8 +104,52 @@ def test_the_sidebar_has_one_section_for_each_reader(site):
 
 
 @pytest.mark.exhaustive
-def test_the_students_site_has_exactly_their_pages(tmp_path):
-    out = built(tmp_path, "-t", "students")
+@pytest.mark.parametrize("fixture", ["site", "students_site"])
+def test_the_sidebar_has_eight_entries_for_students_and_each_page_once(request, fixture):
+    out = request.getfixturevalue(fixture)
+    front = (out / "index.html").read_text(encoding="utf-8")
+    rows = re.findall(r'<li class="toctree-l(\d)[^>]*><a [^>]*href="([^"]+)"', front)
+    sections = "".join(depth for depth, _ in rows).split("1")[1:]
+    pages = {page.relative_to(out).as_posix() for page in out.rglob("*.html")}
+    unlisted = re.compile(r"(index|genindex|search|py-modindex)\.html|(timelines|print|_static)/.*")
+
+    assert rows[0] == ("1", "guides/student.html")
+    assert sections[0].count("2") == 8
+    assert sorted(address for _, address in rows) == sorted(page for page in pages if not unlisted.fullmatch(page))
+    assert "../handouts/2d.html" in Links(article_of(out / "menu" / "raft.html")).targets
+
+
+def article_of(page: Path) -> str:
+    return page.read_text(encoding="utf-8").partition("<article")[2].partition("</article>")[0]
+
+
+@pytest.mark.parametrize(
+    ("page", "section"),
+    [
+        ("sandbox", "teaching/index"),
+        ("guides/porcupine", "simulator/index"),
+        ("journal", "simulator/index"),
+        ("crosswalk", "about/quality"),
+    ],
+)
+def test_a_page_for_other_readers_is_in_the_students_menu_only_without_their_section(monkeypatch, page, section):
+    navigation = script(DOCS, "navigation", monkeypatch)
+    for pages, expected in (([page, section], section), ([page], "menu/reference")):
+        branch_by_page = navigation.branches(pages, students_pages=[page])
+        assert [parent for parent, branch in branch_by_page.items() if page in branch.below] == [expected]
+
+
+def test_each_group_of_the_students_menu_has_a_file_for_its_page(monkeypatch):
+    released = [file for file in load_manifest(ROOT).released() if re.fullmatch(r"docs/.*\.md", file)]
+    pages = [file.removeprefix("docs/").removesuffix(".md") for file in released]
+    branch_by_page = script(DOCS, "navigation", monkeypatch).branches(pages, pages)
+    groups = {DOCS / f"{page}.rst" for page, branch in branch_by_page.items() if branch.title}
+    assert groups == {*DOCS.glob("menu/*")}
+
+
+@pytest.mark.exhaustive
+def test_the_students_site_has_exactly_their_pages(students_site):
+    out = students_site
 
     pages = {f"docs/{page.relative_to(out).with_suffix('.md').as_posix()}" for page in out.rglob("*.html")}
     released = {file for file in load_manifest(ROOT).released() if re.fullmatch(r"docs/.*\.md", file)}

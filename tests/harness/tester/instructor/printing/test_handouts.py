@@ -95,6 +95,16 @@ def test_every_link_of_the_website_and_of_the_booklet_leads_somewhere(pages):
             assert anchor in {"", *site[file or name].ids}, f"{name}: {target}"
 
 
+@pytest.mark.parametrize("printed", [[], ["docs/handouts/0.md", "docs/handouts/2b.md"]], ids=["no PDF", "PDF"])
+def test_the_front_page_shows_eight_entries_and_links_to_each_file_once(pages, printed):
+    site = pages.site(printed)
+    front = site.pop("index.html")
+    folded = re.sub(r"</summary>.*?</details>", "", front)
+
+    assert folded.count("<li>") == 8
+    assert sorted(Links(front).targets) == sorted([*site, *(["0.pdf", "2b.pdf", "all.pdf"] if printed else [])])
+
+
 def test_a_handout_that_is_handed_out_alone_links_to_no_other_file(pages):
     page = pages.on_paper("docs/handouts/2b.md", 1.4)
     assert all(target.startswith(("https://", "data:")) for target in Links(page).targets)
