@@ -6,9 +6,22 @@ a small lab    runs on the installed harness: `tester new` makes these
 
 from __future__ import annotations
 
+import re
+from collections.abc import Iterable
 from pathlib import Path
 
-__all__ = ["HARNESS", "INSTALL", "INSTALLED", "MARKER", "WHEELS", "has_harness", "is_lab", "is_small_lab", "lab_above"]
+__all__ = [
+    "HARNESS",
+    "INSTALL",
+    "INSTALLED",
+    "MARKER",
+    "WHEELS",
+    "has_harness",
+    "is_lab",
+    "is_small_lab",
+    "lab_above",
+    "newest_wheel",
+]
 
 HARNESS = ("labrpc", "raftlab", "tester")
 
@@ -43,3 +56,8 @@ def is_lab(folder: Path) -> bool:
 def lab_above(path: Path) -> Path | None:
     """Returns the nearest lab in or above `path`, or None."""
     return next(filter(is_lab, (path, *path.parents)), None)
+
+
+def newest_wheel(paths: Iterable[str]) -> str:
+    """Returns the wheel with the highest version, or "". A lab that was copied over an older one has two wheels."""
+    return max(paths, key=lambda path: [*map(int, re.findall(r"\d+", Path(path).name))], default="")

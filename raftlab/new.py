@@ -15,7 +15,7 @@ from pathlib import Path
 from raftlab.environment import ENVIRONMENT, Environment, run
 from raftlab.find_python import SetUpError
 from raftlab.install import add_python_option, exit_at_errors
-from raftlab.labs import INSTALLED, WHEELS, is_lab
+from raftlab.labs import INSTALLED, WHEELS, is_lab, newest_wheel
 
 __all__ = ["ENVIRONMENT", "is_free", "main"]
 
@@ -70,8 +70,8 @@ def _write_lab(named: Path, environment: Environment) -> str:
     # Only the `tester` process gets the project on its path. Otherwise pip would consider the project installed.
     tester = f"import sys; sys.path.insert(0, {str(INSTALLED)!r}); from tester.cli import main; main()"
     printed = run(python, "-I", "-X", "utf8", "-c", tester, "update" if is_lab(folder) else "new", "--", named)
-    wheels = [*map(str, (folder / WHEELS).glob("*.whl"))]  # a whole tree has none, and installs itself
-    environment.pip_install("--no-deps", *(wheels or ["-e", "."]))
+    wheel = newest_wheel(map(str, (folder / WHEELS).glob("*.whl")))  # a whole tree has none, and installs itself
+    environment.pip_install("--no-deps", *([wheel] if wheel else ["-e", "."]))
     return printed
 
 

@@ -10,16 +10,19 @@ import sys
 import typing
 from dataclasses import replace
 from pathlib import Path
+from unittest.mock import Mock
 
 import pytest
+from packaging.version import Version
 from rich.console import Console
 
 from labrpc.errors import UsageError
 from raftlab import new
 from raftlab.labs import HARNESS, WHEELS, is_small_lab
-from tester.base.harness_version import harness_warning
+from tester.base.harness_version import harness_warning, version_in
 from tester.course.update.current_release import current_release
-from tester.course.update.small_lab import small_lab
+from tester.course.update.small_lab import small_lab, whole_tree
+from tester.course.update.student_tree import read_tree
 from tester.course.update.update_tree import update_tree
 from tester.course.update.write_tree import write_tree
 from tests.harness.docs.documents import ROOT, run
@@ -99,6 +102,43 @@ def test_a_lab_of_a_newer_harness_is_refused_with_the_remedy(release, tmp_path):
     for command, expected in (("pytest -m 2A", 4), ("tester check", 2)):
         printed, code = run(ROOT, command, folder=newer)
         assert (code, str(refused.value) in printed) == (expected, True)
+
+
+def lab_of_version(release, folder: Path, version: str) -> Path:
+    return lab_of(release, folder, "pyproject.toml", rb'version = ".*"', f'version = "{version}"'.encode())
+
+
+def test_versions_of_the_lab_and_the_harness_are_compared_as_numbers(release, tmp_path, monkeypatch):
+    monkeypatch.setenv("RAFTLAB_CHECKED", "")
+    older, newer = (lab_of_version(release, tmp_path / version, version) for version in ("0.9.0", "0.10.0"))
+
+    monkeypatch.setattr("tester.base.harness_version.INSTALLED", newer)
+    assert "made for raftlab 0.9.0, but 0.10.0 is installed" in harness_warning(older)
+
+    monkeypatch.setattr("tester.base.harness_version.INSTALLED", older)
+    with pytest.raises(UsageError, match=r"needs raftlab 0\.10\.0, but 0\.9\.0 is installed"):
+        harness_warning(newer)
+
+
+@pytest.mark.parametrize("version", ["0.0.9", "0.9.0", "0.100.0"])
+def test_another_wheel_beside_the_labs_own_causes_no_warning(lab, version):
+    (lab / WHEELS / f"raftlab-{version}+students.r0-py3-none-any.whl").touch()
+    assert harness_warning(lab) == ""
+
+
+def test_the_newer_wheel_counts_in_a_lab_that_was_copied_over_an_older_one(release, tmp_path, monkeypatch):
+    for version in ("0.9.0", "0.10.0"):
+        shutil.copytree(lab_of_version(release, tmp_path / version, version), tmp_path / "lab", dirs_exist_ok=True)
+    [newer_wheel] = (tmp_path / "lab" / WHEELS).glob("raftlab-0.10.0+*.whl")
+    environment = Mock()
+    monkeypatch.setattr(new, "run", lambda *_: "")
+
+    unpacked = whole_tree(read_tree(tmp_path / "lab", released=(), student=()).files)
+    new._write_lab(tmp_path / "lab", environment)
+
+    assert version_in(unpacked) == Version("0.10.0")
+    assert [file for file in unpacked if file.endswith(".whl")] == []
+    environment.pip_install.assert_called_with("--no-deps", str(newer_wheel))
 
 
 @pytest.mark.parametrize("place", [ROOT / "lab", ROOT.parent, Path(sys.executable)], ids=["inside", "full", "a file"])

@@ -160,7 +160,7 @@ def test_students_still_get_all_pages_of_a_course(tmp_path, monkeypatch, release
 @pytest.mark.matrix
 @pytest.mark.slow
 @pytest.mark.exhaustive(but=["0.3.0"])
-@pytest.mark.parametrize("release", ["0.3.0", "0.4.0", "0.5.0", "0.6.0", "0.7.0", "0.8.0"])
+@pytest.mark.parametrize("release", [*COMMITS][[*COMMITS].index("0.3.0") :])
 def test_a_small_lab_is_updated_and_keeps_the_students_code(tmp_path, monkeypatch, release):
     source, lab = check_out(release, tmp_path / "source"), tmp_path / "lab"
     environment = {**outside_of_pytest(), "PYTHONPATH": str(source)}

@@ -144,7 +144,7 @@ def test_an_autograder_for_github_names_its_runs(tmp_path, monkeypatch, command,
     assert said in run_tester(*command.split(), "lab")[1]
 
 
-@pytest.mark.parametrize(("version", "is_warned"), [("0.7.0", True), ("0.8.0", False)])
+@pytest.mark.parametrize(("version", "is_warned"), [("0.7.0", True), ("0.8.0", False), ("0.10.0", False)])
 def test_gradescope_says_if_the_previous_autograder_made_more_runs(tmp_path, monkeypatch, version, is_warned):
     monkeypatch.chdir(tmp_path)
     Path("course.toml").write_text("")

@@ -400,10 +400,18 @@ def test_only_students_trees_are_updated(tmp_path, tree):
         update(tree)
 
 
-def test_an_older_lab_does_not_replace_a_newer_one(tree):
-    write(tree, {"pyproject.toml": '[project]\nversion = "0.10.0"\n'})
-    with pytest.raises(UsageError, match=r"has version 0\.10\.0 of the lab, but .* has the older version 0\.1\.0"):
+def test_a_newer_lab_replaces_an_older_one_but_not_the_reverse(tree, monkeypatch):
+    def update_to(version: str) -> None:
+        release = release_of(NEXT | {"pyproject.toml": f'[project]\nversion = "{version}"\n'})
+        monkeypatch.setattr("tester.course.update.update_tree.current_release", lambda *_: release)
         update(tree)
+
+    update_to("0.9.0")
+    update_to("0.10.0")
+
+    with pytest.raises(UsageError, match=r"has version 0\.10\.0 of the lab, but .* has the older version 0\.9\.0"):
+        update_to("0.9.0")
+    assert 'version = "0.10.0"' in contents(tree)["pyproject.toml"]
 
 
 def test_a_lab_cannot_update_itself(monkeypatch, tree):
