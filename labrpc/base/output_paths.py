@@ -2,6 +2,7 @@
 
 Give `output_path` to Typer as the `parser` of the option. A parser is needed because `Path("./-") == Path("-")`: only
 the typed text tells the file from standard output. With `-`, a command prints its messages to standard error.
+The name has no special meaning where a command expects a folder, or in course.toml.
 """
 
 from __future__ import annotations

@@ -4,6 +4,8 @@
     the last test has ended --> that run is recorded --> its report and its saved files are replaced
 
 Each worker of pytest-xdist holds its own easiest run, and records it unless another worker has found an easier one.
+The repetition sets up the test's fixtures again, even those of the session. With `-v` or `--junitxml`, every failure
+needs its own report, so each failing run is recorded at once.
 """
 
 from __future__ import annotations

@@ -101,7 +101,12 @@ def refutation(
 
 
 def explain_stuck(stepper: Stepper, culprit: int, order: Sequence[int]) -> str:
-    """Explains why `culprit` cannot be placed. `order` is the longest linearization found before its return."""
+    """Explains why `culprit` cannot be placed. `order` is the longest linearization found before its return.
+
+    If several operations fit into no valid order, the culprit is the one that returned first. "Contradicts" names an
+    operation of `order` whose result may be the wrong one instead. "At best it comes after" names the operation that
+    has made the culprit's result impossible, or else the last change of the state.
+    """
     operations, model = stepper.operations, stepper.model
     describe = model.describe_operation
     stuck = StuckOrder(stepper, culprit, order)
