@@ -242,19 +242,45 @@ def test_a_courses_own_test_and_rule_are_followed_through_every_command(tmp_path
     assert sum(test["score"] for test in tests) == 100
 
 
+RELEASE_AND_GRADE_7A = """\
+$ tester release lab --course course.toml
+…
+students get these files of yours; raftlab cannot recognise private notes, so read the list:
+  course.toml (no copy of private text found)
+  docs/handouts/7a.md (no copy of private text found)
+  quorum/__init__.py (no copy of private text found)
+  tests/labs/test_7a_register.py (no copy of private text found)
+…
+$ (cd lab && tester check --parts 7A --runs 1 -n 1 || true)
+…
+…Client.write is not implemented yet; 7A: store the value on a majority, under a newer version…
+…
+$ mkdir -p hand-ins/ann && cp -r quorum hand-ins/ann
+$ tester grade hand-ins --course course.toml --parts 7A --runs 2 --hidden-seed-file secret --out grades
+…
+…ann…30…30…
+…
+$ tester gradescope --course course.toml --parts 7A --runs 1 --hidden-seed-file secret
+each test runs once (set by --runs)
+…
+for a typical correct submission, these settings need a time limit of about …
+autograder.zip: … MB; it contains your secret, so show it to nobody
+"""
+"""The further commands for a course's own part. The page only says that they are like those of its first example."""
+
+
 @pytest.mark.exhaustive
 def test_a_courses_own_part_is_followed_through_every_command(tmp_path):
-    blocks = [block for block in of_kind("console", "course") if block.said == "own_part"]
-    course = Path(shutil.copytree(EXAMPLES / blocks[0].said, tmp_path / "course"))
-    for block in blocks:
-        check(ROOT, block, folder=course)
+    [block] = (block for block in of_kind("console", "course") if block.said == "own_part")
+    course = Path(shutil.copytree(EXAMPLES / block.said, tmp_path / "course"))
+    check(ROOT, replace(block, text=block.text + RELEASE_AND_GRADE_7A), folder=course)
 
     root = tmp_path / "autograder"
     shutil.unpack_archive(course / "autograder.zip", root / "source")
     assert not list(root.rglob("quorum"))
     copy_bytecode(root / "source" / "raftlab")
     # A submission with a mistake, which brings a course and tests of its own.
-    shutil.copytree(EXAMPLES / blocks[0].said, root / "submission")
+    shutil.copytree(EXAMPLES / block.said, root / "submission")
     code = root / "submission" / "quorum" / "__init__.py"
     code.write_text(code.read_text().replace("self.disk.save(offered)", "pass"))
     (root / "submission" / "tests" / "labs" / "test_7a_register.py").write_text("raise SystemExit")
