@@ -6,9 +6,10 @@
     peers      appends in flight, pieces of snapshots      the next one is not sent, or not read
     backlog    old values for watches and backups          the reader that is furthest behind is dropped
 
-Each of the first three pools has a fixed share, so that none can block another. The backlog may use any room that is
-free in the pools for requests and replies. If a client holds bytes and does not read its replies, it is disconnected
-when another client needs the room.
+Each of the first three pools has a fixed share (3/8, 3/8 and 1/4), so that none can block another. One message to each
+peer may always be in flight. The backlog may use any room that is free in the pools for requests and replies. A dropped
+watch or backup ends with RESOURCE_EXHAUSTED, and its client starts it again. If a client holds bytes and does not read
+its replies, it is disconnected when another client needs the room.
 """
 
 from __future__ import annotations
