@@ -7,6 +7,7 @@ import re
 from itertools import pairwise
 
 import pytest
+from rich.markup import render
 from typer.testing import CliRunner
 
 from tester.cli import _make_app, app
@@ -24,6 +25,12 @@ def test_no_line_is_wrapped_within_a_paragraph(line, command):
     """Help keeps its own line breaks, so a line that is too long would leave a few words alone on the next one."""
     lines = [*inspect.cleandoc(command.help or "").replace("\\", "").splitlines(), ""]
     assert [line for line, following in pairwise(lines) if len(line) > WIDTH and following] == []
+
+
+def test_no_word_of_a_help_is_taken_for_markup():
+    """Rich would drop a word in square brackets, such as the name of a table of course.toml."""
+    texts = [each.help or "" for command in COMMANDS.values() for each in (command, *command.params)]
+    assert [text for text in texts if render(text, emoji=False).plain != text.replace("\\[", "[")] == []
 
 
 @pytest.mark.parametrize("line", COMMANDS)
