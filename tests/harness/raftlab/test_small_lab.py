@@ -120,6 +120,18 @@ def test_versions_of_the_lab_and_the_harness_are_compared_as_numbers(release, tm
         harness_warning(newer)
 
 
+def test_an_edited_pyproject_gets_the_new_version_with_the_new_wheel(release, lab, tmp_path, monkeypatch):
+    older, edit = lab_of_version(release, tmp_path / "older", "0.0.9"), b'[tool.mine]\nversion = "1"\n'
+    (older / "pyproject.toml").write_bytes(edit + (older / "pyproject.toml").read_bytes())
+    monkeypatch.setattr("tester.course.update.update_tree.current_release", lambda *_: release)
+
+    update_tree(Console(quiet=True), folder=older, dry_run=False, restore=False)
+
+    assert (older / "pyproject.toml").read_bytes() == edit + (lab / "pyproject.toml").read_bytes()
+    assert not (older / "pyproject.toml.new").exists()
+    assert harness_warning(older) == ""
+
+
 @pytest.mark.parametrize("version", ["0.0.9", "0.9.0", "0.100.0"])
 def test_another_wheel_beside_the_labs_own_causes_no_warning(lab, version):
     (lab / WHEELS / f"raftlab-{version}+students.r0-py3-none-any.whl").touch()
