@@ -16,12 +16,14 @@ from collections.abc import Callable, Iterator, Sequence
 from itertools import islice
 from typing import NamedTuple
 
+from tester.report.causes.code_facts import Code
 from tester.report.causes.dependencies import Dependencies, Edge, Question
 from tester.report.causes.steps import Step
 
-__all__ = ["Writer", "changes_state", "is_routine_write", "sets_a_timer", "writers_for"]
+__all__ = ["Writer", "changes_state", "is_routine_write", "last_writes", "sets_a_timer", "writers_for"]
 
-_OF_VALUES = Edge.LOCAL, Edge.CLOSURE, Edge.RESULT, Edge.MESSAGE
+_WITHIN_A_HOST = Edge.LOCAL, Edge.CLOSURE, Edge.RESULT
+_OF_VALUES = *_WITHIN_A_HOST, Edge.MESSAGE
 _MOST_QUESTIONS = 60
 
 
@@ -35,7 +37,7 @@ class Writer(NamedTuple):
 def writers_for(graph: Dependencies, users: Sequence[Step], is_suspect: Callable[[Step], bool]) -> list[Writer]:
     """Returns the steps that wrote what `users` read, or that woke them, the likeliest cause first."""
     found: dict[Step, Writer] = {}
-    for writer in sorted(_last_writes(graph, users, is_suspect), key=_rank):
+    for writer in sorted(_writers(graph, users, is_suspect), key=_rank):
         found.setdefault(writer.step, writer)
     return list(found.values())
 
@@ -44,7 +46,7 @@ def _rank(writer: Writer) -> tuple[int, int, int]:
     return writer.hops, -writer.step.at, -writer.step.position
 
 
-def _last_writes(graph: Dependencies, users: Sequence[Step], is_suspect: Callable[[Step], bool]) -> Iterator[Writer]:
+def _writers(graph: Dependencies, users: Sequence[Step], is_suspect: Callable[[Step], bool]) -> Iterator[Writer]:
     hops = {Question(step): 0 for step in users}
     waiting = list(hops)
     for question in islice(waiting, _MOST_QUESTIONS):  # the list grows while it is read
@@ -70,13 +72,33 @@ def _answers(
         yield from ((edge, answer) for answer in answers if is_suspect(answer.step))
 
 
+def last_writes(graph: Dependencies, readers: Sequence[Step], is_suspect: Callable[[Step], bool]) -> list[Step]:
+    """Returns the last write of each field that `readers` have read, also through variables and helpers.
+
+    The writes are in the order of time. A first value counts only if the constructor has computed it.
+    """
+    write_by_code: dict[Code, Step] = {}
+    waiting = [Question(step) for step in readers]
+    for question in islice(waiting, _MOST_QUESTIONS):  # the list grows while it is read
+        for edge, answer in _answers(graph, question, is_suspect, is_a_user=True):
+            if edge is Edge.FIELD and _sets_a_field(answer.step):
+                write_by_code.setdefault(answer.step.code, answer.step)
+            elif edge in _WITHIN_A_HOST and answer not in waiting:
+                waiting.append(answer)
+    return sorted(write_by_code.values(), key=lambda write: write.position)
+
+
 def changes_state(step: Step) -> bool:
     """Whether `step` is a write that could have spoiled a field."""
+    if not _sets_a_field(step):
+        return False
+    return step.is_of_a_first_start or not (sets_a_timer(step) or is_routine_write(step))
+
+
+def _sets_a_field(step: Step) -> bool:
     if not step.code.changes or step.is_in_a_lock:
         return False
-    if step.is_of_a_first_start:
-        return _computes_a_setting(step)
-    return not sets_a_timer(step) and not is_routine_write(step)
+    return not step.is_of_a_first_start or _computes_a_setting(step)
 
 
 def _computes_a_setting(step: Step) -> bool:

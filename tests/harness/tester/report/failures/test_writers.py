@@ -7,6 +7,7 @@ import contextlib
 import pytest
 
 from tester.clusters.own_cluster import ClassCluster
+from tester.report.failures.short_report import short_report
 from tests.harness.audit.failures import CATCHES, failure_of
 from tests.harness.solutions import plant_mutant
 from tests.harness.tester.report.failures.test_first_call import report_of
@@ -138,6 +139,19 @@ def test_the_last_write_is_shown_with_the_caller_that_decided_on_it_and_later_ca
     assert names(found.brief_chain) == ["ask", "spoil"]
     assert rows(found.brief_chain[1]) == ["if self.stock > 1:", "self.store(-1)", "self.stock = count"]
     assert names(found.chain[:2]) == names(found.brief_chain)
+
+
+def test_the_last_write_of_each_field_that_no_call_shows_has_a_row_below_the_calls(tmp_path):
+    report = report_of(WrongAnswer("spoil", "visit", "visit", "ask"), "desk", DESK, tmp_path)
+    [write] = report.causes.last_writes
+    assert (write.line.site, write.line.text) == ("desk.py:18", "self.seen_at = time.monotonic()")
+    assert write.at == [call for call in report.trace.calls if call.name == "visit"][-1].end
+    [section] = [text for text in short_report(report, place="").split("\n\n") if "self.seen_at = " in text]
+    assert section.startswith("Last writes")
+
+
+def test_a_plain_first_value_is_no_last_write(causes):
+    assert not causes(DESK, "ask").last_writes
 
 
 def test_a_constructor_is_shown_for_a_value_that_it_computed_but_not_for_a_plain_first_value(causes):
