@@ -32,7 +32,6 @@ class Check(Enum):
 
     # finding_checks.py
     OWN_COMMIT_INDEX = "sentence: a server had the commit index that is quoted"
-    HAS_NOT_COMMITTED = "sentence: a leader that is said not to have committed an index had a lower commit index"
     OWN_LOG_LENGTH = "sentence: a server had that many log entries"
     PRESENT_ROLE = "sentence: a server had that role at the end of the run"
     LEADER_OF_A_TERM = "sentence: a server that is called the leader of a term had that role in that term"

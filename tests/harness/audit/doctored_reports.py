@@ -200,7 +200,6 @@ CASES = [
     Case(Check.PICTURE_NOTE, _texts("acknowledged index 4", "acknowledged index 5")),
     Case(Check.PICTURE_NOTE, _texts("had acknowledged", "applied")),
     _sentence(Check.OWN_COMMIT_INDEX, "server 2 was told that index 4 is safe, but its commit is {}", true=2, false=1),
-    _sentence(Check.HAS_NOT_COMMITTED, "leader 0 has not committed index {}, which it has sent", true=5, false=4),
     _sentence(Check.OWN_LOG_LENGTH, "server 2 has applied 2 of its {} log entries", true=2, false=4),
     _sentence(Check.PRESENT_ROLE, "server 2, a {}, is waiting", true="follower", false="candidate"),
     _sentence(Check.LEADER_OF_A_TERM, "leader {} of term 1 is waiting", true=0, false=1),

@@ -23,11 +23,6 @@ def _own_commit_index(sentence, host, index, own):
     assert any(state.commit == int(own) for state in _last_states(sentence, host))
 
 
-@phrase(Check.HAS_NOT_COMMITTED, r"^leader (\S+) has not committed index (\d+), which")
-def _has_not_committed(sentence, host, index):
-    assert any(state.commit < int(index) for state in _last_states(sentence, host))
-
-
 @phrase(Check.OWN_LOG_LENGTH, r"^server ([\d.]+).* of its (\d+) log entries")
 def _own_log_length(sentence, host, length):
     assert any(state.log.last == int(length) for state in _last_states(sentence, host))
@@ -53,4 +48,4 @@ def _no_candidacy(sentence, host, term):
     assert int(term) not in _terms_as(sentence, host, "candidate")
 
 
-PHRASES = _own_commit_index, _has_not_committed, _own_log_length, _present_role, _leader_of_a_term, _no_candidacy
+PHRASES = _own_commit_index, _own_log_length, _present_role, _leader_of_a_term, _no_candidacy

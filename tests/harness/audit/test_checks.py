@@ -68,7 +68,6 @@ MUTANTS = {
 }
 CHANGES = {
     Check.OWN_COMMIT_INDEX: ("args.leader_commit", "min(args.leader_commit, 1)"),
-    Check.HAS_NOT_COMMITTED: ("if index > self.commit_index and", "if 2 > index > self.commit_index and"),
 }
 
 

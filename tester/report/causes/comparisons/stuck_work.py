@@ -25,12 +25,11 @@ from tester.judge.progress import APPLIED_IN_TIME, LEADER_IN_TIME, SAME_TERM
 from tester.judge.trace.faults import PAUSE
 from tester.judge.trace.message_text import words
 from tester.judge.trace.payload_decoding import err_of
-from tester.judge.trace.raft_exchanges import VOTE, Append, Vote, pre_vote_term
+from tester.judge.trace.raft_exchanges import Append, Vote
 from tester.judge.trace.run_elements import RAFT, Message, Note
 from tester.report.case import Case
 from tester.report.causes.chain import Finding
 from tester.report.causes.comparisons.source_facts import SourceFacts
-from tester.report.state.server_states import standing
 
 __all__ = ["stuck_work"]
 
@@ -213,7 +212,7 @@ class _EndOfRun:
     # -------------------------------------------------------------- from the leader's log to the commit
 
     def not_replicated(self) -> Iterator[Finding]:
-        """Finds out whether the newest leader's last entry is missing on a follower, or is not yet committed."""
+        """Finds out whether the newest leader's last entry is missing on a follower."""
         leader = self._newest_leader()
         if leader is None or self._verdict.breaks(LEADER_IN_TIME, SAME_TERM):  # these rules are about elections
             return
@@ -226,8 +225,6 @@ class _EndOfRun:
         for peer in self._servers():
             if peer != leader and index:
                 yield from self._not_acknowledged(leader, peer, term, index)
-        if progress.commit_index < index:
-            yield self._not_committed(leader, term, index)
 
     def _late_start(self, leader: str, term: int) -> Iterator[Finding]:
         for append in self._run.appends_by_leader.get((leader, term), [])[:1]:
@@ -261,16 +258,6 @@ class _EndOfRun:
             events = answered.message.order, answered.reply.order
             yield self._finding(f"{text} (its last reply {_reply_in_words(answered)})", sender, events)
 
-    def _not_committed(self, leader: str, term: int, index: int) -> Finding:
-        appends = self._run.appends_by_leader.get((leader, term), [])
-        replies = {rpc.reply.source: rpc.reply.order for rpc in appends if rpc.reply and _acknowledges(rpc, index)}
-        # Messages show only what the leader has announced. Its own commit index may be higher.
-        is_behind = _is_below(self._commit_index(leader), index)
-        what = f"committed index {index}" if is_behind else f"announced the commit of index {index}"
-        text = f"{self._leader_title(leader)} has not {what}, which {len(replies)} of its peers acknowledged"
-        first_follower = next(iter(replies), None)
-        return self._finding(text, self._thread(leader, _REPLICATES, first_follower), tuple(replies.values())[:1])
-
     # -------------------------------------------------------------- the election
 
     def not_elected(self) -> Iterator[Finding]:
@@ -280,20 +267,11 @@ class _EndOfRun:
             return
         if votes := [vote for vote in self._run.votes if vote.message.source in servers]:
             yield self._last_election(votes)
-        elif self._has_asked_nobody(servers[0]):
-            text = f"{host_title(servers[0])} has requested no votes"
-            yield self._finding(text, self._thread(servers[0], _ELECTS))
 
     def _has_a_leader(self, named: Sequence[str]) -> bool:
         """Whether a server leads. If the verdict is that the `named` servers elected nobody, only they count."""
         servers = named if self._verdict.breaks(LEADER_IN_TIME) else self._servers()
         return any(self._roles[host].role == "L" for host in servers)
-
-    def _has_asked_nobody(self, server: str) -> bool:
-        """Whether `server` has peers, and has surely asked none of them for more than a pre-vote."""
-        # `RaftRun.votes` lacks the requests that are left out of a long run, and those without the paper's fields.
-        requests = (sent for sent in self._run.sent_by(server) if sent.method == VOTE and not sent.reply_to)
-        return self._trace.is_whole and all(map(pre_vote_term, requests)) and len(self._servers()) > 1
 
     def _last_election(self, votes: Sequence[Vote]) -> Finding:
         request = votes[-1].message
@@ -321,7 +299,6 @@ class _EndOfRun:
             wait = next((wait for wait in self._waits[host] if wait.origin.thread.startswith(name)), None)
             if wait is not None:
                 yield from self._latest_requests(host, wait)
-                yield from self._without_requests(host, wait)
 
     def _latest_requests(self, host: str, call: Wait) -> Iterator[Finding]:
         """Describes the answers that `host` keeps getting, or else its last request. Raft's RPCs do not count."""
@@ -358,18 +335,6 @@ class _EndOfRun:
         method = "Storage.write" if is_a_write else request.method
         text = f"{caller} has no answer from {server} to its last {method} request"
         yield self._finding(text, call, (request.order,))
-
-    def _without_requests(self, host: str, call: Wait) -> Iterator[Finding]:
-        """Describes a call that has sent nothing. On a Raft server, such a call waits for the log, as `submit` does."""
-        title = host_title(host)
-        if host in self._progress:
-            state = self._states.at(host, self._trace.end)
-            last = self._latest_note(host, "boot", "apply", "snapshot")
-            applied = f"up to index {last.value}" if last and last.kind != "boot" else "nothing since it started"
-            who = f"{title} ({standing(state)})" if state.role else title
-            log = f", and its log ends at index {state.log.last}" if state.log else ""
-            yield self._finding(f"{who} has applied {applied}{log}", call)
-        yield self._finding(f"{title} has sent no request", call)
 
     def _answers_in_call(self, host: str, answers: Sequence[_Answer]) -> str:
         """Returns a phrase that counts the errors in the replies that `host` received during its latest call.

@@ -8,10 +8,9 @@ import sys
 
 import pytest
 
-from labrpc.analysis.recording.recording import Log, Origin, ServerState
+from labrpc.analysis.recording.recording import Origin
 from labrpc.analysis.recording.thread_waits import Wait
-from labrpc.base.code_rules import CALLS_RETURN, HANDLERS_RETURN
-from labrpc.base.thread_names import CALL
+from labrpc.base.code_rules import HANDLERS_RETURN
 from labrpc.virtual.green_thread import STALLED
 from labrpc.wire.journal import Booted
 from tester.base.text import contrasted
@@ -37,7 +36,6 @@ from tester.report.failures.second_run import second_run
 from tests.harness.conftest import ROOT
 from tests.harness.journals import MS
 from tests.harness.solutions import changed_reference, plant_mutant
-from tests.harness.tester.report.story.made_up_runs import MadeUpRun
 from tests.harness.verdicts import golden
 
 DO_OP = "    def do_op(self, req: object) -> GetReply | PutReply:\n"
@@ -227,26 +225,6 @@ def test_a_thread_that_has_just_come_to_a_lock_is_not_said_to_wait_for_it(since_
     trace = read([Booted(0, "0", 1, 0, 0)], end=1000 * MS)
     finding = stuck_work(Case(trace, HANDLERS_RETURN.broken("", "0")), waits, SourceFacts({}))
     assert (holder in finding.origins, "held by" in finding.text) == (is_stuck, is_stuck)
-
-
-@pytest.mark.parametrize(
-    ("states", "text"),
-    [
-        ([], "server 0 has applied nothing since it started"),
-        (
-            [ServerState(0, 0, "0", "F", 2, 0, Log(1, ((1, 5),)))],
-            "server 0 (follower, term 2) has applied nothing since it started, and its log ends at index 5",
-        ),
-    ],
-)
-def test_a_finding_takes_a_role_and_a_log_only_from_the_observed_state(states, text):
-    run = MadeUpRun()
-    run.elect("0", "1", 1)
-    run.replicate("0", "1", 1, 0, 1)
-    trace = dataclasses.replace(read(run.events), states=states)
-    waits = {"0": [Wait(Origin(0, "0", f"{CALL}submit", ("rsm.py:1",), 0, 0), "waits for an Event")]}
-
-    assert stuck_work(Case(trace, CALLS_RETURN.broken("", "0")), waits, SourceFacts({})).text.startswith(f"{text};")
 
 
 @pytest.mark.parametrize(
