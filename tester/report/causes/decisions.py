@@ -6,7 +6,7 @@ The event that breaks a rule usually only announces an earlier decision, often o
     an applied entry                  <--  the write of the commit index, or of that entry
     a lost or changed entry           <--  the last write of the log
     an applied snapshot               <--  the writes that installed it, and that made it
-    a wait that never ends            <--  what the thread that should have ended it did instead
+    a wait that never ends            <--  the write that should have ended it
 
 `tester.report.state` says which fields hold the role, the term, the log, the commit index and the snapshot. If it finds
 none, the report begins with the call that handled or created the verdict's message.
@@ -16,7 +16,7 @@ from __future__ import annotations
 
 import ast
 from collections.abc import Callable, Iterator, Set
-from itertools import islice, takewhile
+from itertools import takewhile
 
 from labrpc.analysis.recording.recording import Change, Recording, Variable
 from tester.judge.applied_commands import IN_ORDER, SAME_COMMAND, SNAPSHOT_STATE
@@ -28,13 +28,12 @@ from tester.report.causes.chain import Finding
 from tester.report.causes.code_facts import uses_of
 from tester.report.causes.comparisons.source_facts import attribute_of
 from tester.report.causes.dependencies import Dependencies
-from tester.report.causes.guards import guards_of, last_whole_iteration
-from tester.report.causes.service_reactions import handling_of_index
+from tester.report.causes.guards import guards_of
 from tester.report.causes.steps import Step
 
 __all__ = ["Decisions"]
 
-_MOST_WRITES, _FARTHEST = 4, 200
+_FARTHEST = 200
 
 
 class Decisions:
@@ -59,7 +58,7 @@ class Decisions:
         if verdict.breaks(SAME_COMMAND):
             return [self._write_of_the_entry(action), self._commit(action)]
         if verdict.breaks(IN_ORDER):  # the applying thread decides the order itself
-            return [action, self.overtaking_snapshot(action), _loose_hand_over(action), self._commit(action)]
+            return [action, self._overtaking_snapshot(action), _loose_hand_over(action), self._commit(action)]
         variable = self._run.topic.variable
         if variable is Variable.COMMIT:
             return [self._commit(action)]
@@ -67,10 +66,8 @@ class Decisions:
             return self._of_a_snapshot(action)
         return [_last_write(action, self._names[variable])] if variable else []
 
-    def overtaking_snapshot(self, action: Step | None) -> Step | None:
+    def _overtaking_snapshot(self, action: Step) -> Step | None:
         """If another thread gave the service a snapshot right before the entry of `action`, returns its step."""
-        if action is None or not self._verdict.breaks(IN_ORDER):
-            return None
         notes = self._run.notes(action.of.trail.host, "boot", "apply", "snapshot")
         earlier_notes = (note for note in notes if note.order < self._verdict.blamed_event)
         previous = max(earlier_notes, key=lambda note: note.order, default=None)
@@ -96,17 +93,14 @@ class Decisions:
         return [first, second, *(step for step in beside if names & step.code.changes)]
 
     def of_wait(self, finding: Finding) -> list[Step]:
-        """If `finding` names a thread that has missed its wake-up, returns what the other thread did, and the wait."""
+        """If `finding` names a thread that has missed its wake-up, returns the other thread's write, and the wait."""
         if not finding.origins:
             return []
         origin = finding.origins[-1]
         wait = self._graph.incarnations[origin.trail].waiting_at(origin.step, "".join(origin.stack[:1]))
         if wait is None:
             return []
-        if not finding.log_index:
-            return [*write, wait] if (write := _unnoticed_write(wait)) else []
-        registration = islice(_registration(wait), _MOST_WRITES)
-        return [*handling_of_index(wait.of, finding.log_index), *registration, *last_whole_iteration(wait)]
+        return [*write, wait] if (write := _unnoticed_write(wait)) else []
 
     def _commit(self, action: Step) -> Step | None:
         """Returns the write with which the commit index first reached the verdict's entry."""
@@ -193,15 +187,6 @@ def _loose_hand_over(action: Step) -> Step | None:
     loop = action.callers()[-1]
     earlier = reversed(loop.frame.steps[max(loop.number - _FARTHEST, 0) : loop.number])
     return next((step for step in earlier if step.has_raised or "Thread" in step.code.calls), None)
-
-
-def _registration(wait: Step) -> Iterator[Step]:
-    """Yields the call of `Raft.start` that preceded `wait` in its thread, and the service's writes since that call."""
-    steps = wait.of.of_thread(wait.frame.thread)
-    own = [step for step in steps if step.code.file == wait.code.file and step.position < wait.position]
-    for first in [number for number, step in enumerate(own) if "start" in step.code.calls][-1:]:
-        yield own[first]
-        yield from (step for step in own[first:] if step.code.changes and not step.code.function.endswith("__init__"))
 
 
 def _unnoticed_write(wait: Step) -> list[Step]:

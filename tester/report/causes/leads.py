@@ -2,7 +2,7 @@
 
 1. the decisions behind the verdict (decisions.py), and the lines that lost a field in a restart or a snapshot
 2. the step that made the blamed event or raised the exception, and the one that the first clue names
-3. the steps that wrote what those steps read, or that woke them (writers.py)
+3. the likeliest of the steps that wrote what those steps read, or that woke them (writers.py)
 4. the places where work stopped: a wait, a reply or a message of `apply_ch` that led to nothing
 
 In parts 1, 5 and 6, a verdict with a subject has other leads (subject_code.py):
@@ -16,9 +16,7 @@ from __future__ import annotations
 
 import ast
 from collections.abc import Iterable, Iterator, Sequence
-from itertools import filterfalse
 
-from labrpc.base.host_names import is_clerk
 from labrpc.base.verdict import Verdict
 from tester.judge.trace.run_elements import RunTrace
 from tester.report.causes.chain import Finding
@@ -32,7 +30,7 @@ from tester.report.causes.shown_calls import ALWAYS, FEW_CALLS, USUAL_CALLS, Lea
 from tester.report.causes.starting_points import StartingPoints
 from tester.report.causes.steps import Step
 from tester.report.causes.subject_code import SubjectCode
-from tester.report.causes.writers import Writer, writers_for
+from tester.report.causes.writers import writers_for
 from tester.report.clues.clue import Clue
 
 __all__ = ["Leads"]
@@ -56,26 +54,34 @@ class Leads:
         raising = [Lead(self._explained(failing))]
         # A `raise` has no values of its own, so those of its condition count. Other conditions only led here.
         conditions = guards_of(failing)[-1:] if failing.code.raises else []
-        own, others = self._writers([failing, *conditions], raising)
-        steps = [writer.step for writer in others]
-        return [*self.of_steps(steps[:2]), *raising, *self.of_steps([*own, *steps[2:]], FEW_CALLS)]
+        own_writes, other_writes = self._writers([failing, *conditions], raising)
+        return [*self.of_steps(other_writes[:2]), *raising, *self.of_steps([*own_writes, *other_writes[2:]], FEW_CALLS)]
 
-    def of_verdict(self, decisions: Sequence[Lead], findings: Sequence[Finding], clues: Sequence[Clue]) -> list[Lead]:
+    def of_verdict(
+        self, decisions: Sequence[Lead], findings: Sequence[Finding], clues: Sequence[Clue], most_calls: int
+    ) -> list[Lead]:
+        """Returns the leads of a verdict. The likeliest writer is shown only within `most_calls` calls."""
         points = self._points
         reactions = [step for finding in findings for step in points.fruitless_reaction(finding)]
-        named_steps = [*points.of_a_named_field(), *points.of_a_wrong_snapshot()]
-        first = [*decisions, *self.of_steps([*named_steps, *points.first_steps(clues), *reactions])]
-        own, writers = self._writers([step for lead in first for step in _causing(lead)], first)
-        _, of_guards = self._writers([step for lead in first for step in lead.steps], first)
-        named = self.of_steps(points.named_by(findings), USUAL_CALLS)
-        undone = list(self._of_the_service(has_a_lead=bool(first), has_a_clue=bool(clues)))
-        if points.is_about_progress:  # no value is wrong, so the place where the work stopped says more
-            found = [*first, *named, *undone, *self._likeliest(writers or of_guards, USUAL_CALLS)]
-        else:
-            likeliest = self._likeliest(writers, USUAL_CALLS + 1) or self._likeliest(of_guards, USUAL_CALLS)
-            found = [*first, *self._saves_before(first), *likeliest, *self._blamed(findings), *named, *undone]
-        others = [*own, *points.hanging_rpcs(), *points.earliest_steps(), *(writer.step for writer in of_guards)]
-        return [*found, *self.of_steps(others, FEW_CALLS)]
+        direct_leads = [*decisions, *self.of_steps([*points.first_steps(clues), *reactions])]
+        own_writes, other_writes = self._writers([step for lead in direct_leads for step in lead.steps], direct_leads)
+        service_leads = self._of_the_service(has_a_lead=bool(direct_leads))
+        # The reader of `apply_ch` may have looked in vain for a waiter that another thread had removed.
+        _, service_writes = self._writers([step for lead in service_leads for step in lead.steps], service_leads)
+        # If a server's state is known to be wrong, the clerk has only passed a wrong answer on.
+        blamed_steps = [] if any(finding.is_cause for finding in findings) else points.blamed_steps()
+        disk_steps = points.of_the_disk() if points.is_above_raft and not clues else ()
+        return [
+            *direct_leads,
+            *self._saves_before(direct_leads),
+            *self.of_steps(other_writes[:1], most_calls),
+            *self.of_steps(blamed_steps),
+            *self.of_steps(points.named_by(findings), USUAL_CALLS),
+            *service_leads,
+            *self.of_steps(service_writes[:1], most_calls),
+            *self.of_steps(disk_steps, USUAL_CALLS),
+            *self.of_steps(own_writes, FEW_CALLS),
+        ]
 
     def of_subject(self, code: SubjectCode, findings: Sequence[Finding], failing: Step | None = None) -> list[Lead]:
         """Returns the leads of a concise report. `failing` is the step that has raised the verdict's exception."""
@@ -87,19 +93,11 @@ class Leads:
         change = [*code.at_sender(code.last_change), *code.at_receiver(code.last_change)]
         is_blamed = code.witness is not None and code.witness.order == case.verdict.blamed_event and not case.is_waiting
         leads = [*(answer or code.at_sender(code.witness)), *change] if is_blamed else [*change, *answer]
-        leads += [*self._of_the_client(code, failing), *self.of_steps(points.of_a_wrong_snapshot())]
+        leads += self._of_the_client(code, failing)
         # The storage of part 1A is the lab's own, so what matters of a write there is the worker's task.
         related = [lead for each in code.related for lead in code.at_receiver(each) or code.at_sender(each)]
-        other_write = self._other_write([*answer, *related], [*leads, *related])
         leads += (lead._replace(most_calls=_MOST_CALLS_OF_A_SUBJECT) for lead in related)
-        leads += (lead._replace(most_calls=USUAL_CALLS + 1) for lead in other_write)
         return [own for lead in leads for own in code.without_trusted(lead)]
-
-    def _other_write(self, readers: Sequence[Lead], known: Sequence[Lead]) -> list[Lead]:
-        """Returns the last write on a server that `readers` depend on. It may come from a timer or a snapshot."""
-        _, writers = self._writers([step for lead in readers for step in lead.steps], known)
-        writes = [writer.step for writer in writers if not (writer.hops or is_clerk(writer.step.of.trail.host))]
-        return [Lead(with_guards(self._graph, write), is_whole=True) for write in writes[:1]]
 
     def _of_the_client(self, code: SubjectCode, failing: Step | None) -> list[Lead]:
         """Returns where the verdict's client has raised or waits, or how it has reached a result of its own making."""
@@ -120,19 +118,6 @@ class Leads:
             return [*change, *leads]
         return [*leads, *(lead._replace(most_calls=USUAL_CALLS) for lead in change)]
 
-    def _likeliest(self, writers: Sequence[Writer], most_calls: int) -> list[Lead]:
-        return self.of_steps((writer.step for writer in writers[:1] if self._is_near(writer)), most_calls)
-
-    def _is_near(self, writer: Writer) -> bool:
-        """Whether the write is on the failing host, or on the server that has answered a failing clerk."""
-        is_answer = writer.hops == 1 and is_clerk(next(iter(self._verdict.hosts), ""))
-        return writer.hops == 0 or (is_answer and not is_clerk(writer.step.of.trail.host))
-
-    def _blamed(self, findings: Sequence[Finding]) -> list[Lead]:
-        # If a server's state is known to be wrong, the clerk has only passed a wrong answer on.
-        is_innocent = any(finding.is_cause for finding in findings)
-        return [] if is_innocent else self.of_steps(self._points.blamed_steps())
-
     def _saves_before(self, leads: Sequence[Lead]) -> list[Lead]:
         """If one of `leads` is the restart of a Raft, returns the calls that saved what the restart has read."""
         steps = (lead.steps[0] for lead in leads)
@@ -146,35 +131,28 @@ class Leads:
             steps += (other for caller in step.callers()[1:] for other in (caller, *guards_of(caller)))
         return steps
 
-    def _writers(self, users: Sequence[Step], known: Sequence[Lead]) -> tuple[list[Step], list[Writer]]:
+    def _writers(self, users: Sequence[Step], known: Sequence[Lead]) -> tuple[list[Step], list[Step]]:
         """Returns the writes that `users` read: those of the `known` calls themselves, and those of other calls.
 
-        Of the latter, a write that a warning is about comes first. One is left out if a known call has run the same
-        statement, which a reader thus sees already.
+        One of the latter is left out if a known call has run the same statement, which a reader thus sees already.
         """
-        writers = writers_for(self._graph, users, self._points.is_suspect)
-        writers = list(filterfalse(_builds_another_server, writers))
-        writers = [writer for writer in writers if not self._points.is_of_an_unrelated_election(writer.step)]
+        writes = writers_for(self._graph, users, self._points.is_suspect)
         excerpts = [Excerpt(lead.steps[0]) for lead in known]
-        own = [writer.step for writer in writers if any(excerpt.admits(writer.step) for excerpt in excerpts)]
-        ran = _statements_of(known)
-        others = [writer for writer in writers if writer.step not in own and writer.step.code not in ran]
-        warned = {step.code for step in self._points.of_warnings()}
-        others.sort(key=lambda writer: writer.step.code not in warned)
+        own_writes = [write for write in writes if any(excerpt.admits(write) for excerpt in excerpts)]
+        known_codes = _statements_of(known)
+        other_writes = [write for write in writes if write not in own_writes and write.code not in known_codes]
         # Among the call's own writes, those of tools such as a `Future` say nothing.
-        own = [step for step in own if step.changes or step.code.function.endswith("__init__")]
-        return own, others[:_MOST_WRITERS]
+        own_writes = [write for write in own_writes if write.changes or write.code.function.endswith("__init__")]
+        return own_writes, other_writes[:_MOST_WRITERS]
 
-    def _of_the_service(self, *, has_a_lead: bool, has_a_clue: bool) -> Iterator[Lead]:
-        """Yields the calls of a service that may have left something undone. No dependence leads to such a call."""
+    def _of_the_service(self, *, has_a_lead: bool) -> list[Lead]:
+        """Returns the calls of a service that may have left something undone. No dependence leads to such a call."""
         if not self._points.is_above_raft:
-            return
-        conditions = [self._points.last_handler(), *self._reactions_to("snapshot")]
+            return []
+        reactions = list(self._reactions_to("snapshot"))
         if not has_a_lead:
-            conditions += self._reactions_to("apply")
-        yield from (Lead(steps, USUAL_CALLS) for steps in conditions if any(map(self._points.is_suspect, steps)))
-        if not has_a_clue:
-            yield from self.of_steps(self._points.of_the_disk(), USUAL_CALLS)
+            reactions += self._reactions_to("apply")
+        return [Lead(steps, USUAL_CALLS) for steps in reactions if any(map(self._points.is_suspect, steps))]
 
     def _reactions_to(self, kind: str) -> Iterator[list[Step]]:
         """Yields what the accused servers did with their last message of `apply_ch` that has a note of `kind`."""
@@ -183,19 +161,6 @@ class Leads:
             notes = [note for note in self._trace.notes if note.host == host and note.kind in (kind, "boot")]
             if notes and notes[-1].kind == kind and host in latest:
                 yield handling_of_index(latest[host], notes[-1].value)
-
-
-def _builds_another_server(writer: Writer) -> bool:
-    """Whether the write is such as `self.rsm = RSM(…)` on a server that has answered. Every answer depends on that."""
-    step = writer.step
-    builds_a_part = any(callee.steps[0].code.function.endswith("__init__") for callee in step.callees)
-    return writer.hops > 0 and step.is_in_constructor and builds_a_part
-
-
-def _causing(lead: Lead) -> list[Step]:
-    """Returns the steps of `lead` without the guards that only let it pass, such as the check of a request's term."""
-    path = lead.steps[0].callers()
-    return [step for step in lead.steps if step in path or any(step.code.contains(inner.code) for inner in path)]
 
 
 def _statements_of(leads: Sequence[Lead]) -> set[Code]:

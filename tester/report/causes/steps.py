@@ -174,7 +174,6 @@ class Steps:
         self._threads: dict[int, list[Step]] = {}
         self._owners: dict[int, Step] = {}
         """The step that each trail position belongs to."""
-        self._open: dict[int, list[Frame]] = {}
 
     def turn_at(self, position: int) -> int:
         return max(bisect_right(self._starts, position) - 1, 0)
@@ -287,15 +286,6 @@ class Steps:
             found.setdefault(turn.thread, []).append(range(turn.step, end))
         return found
 
-    def waiting(self) -> list[Step]:
-        """Returns the current step of each thread that has not ended, the latest first."""
-        trail, found = self.trail, []
-        for thread, turns in self.turns.items():
-            parts = [trail[turn.start : turn.stop] for turn in turns]
-            if sum(part.count(ENTER) - part.count(LEAVE) for part in parts) and self.of_thread(thread):
-                found += [step for frame in self._open[thread] for step in frame.steps[-1:]][-1:]
-        return sorted(found, key=lambda step: -step.position)
-
     def of_thread(self, thread: int) -> list[Step]:
         if thread not in self._threads:
             self._threads[thread] = self._read(thread)
@@ -313,7 +303,6 @@ class Steps:
                 reader.read_value(entry, position)
                 if reader.step is not None:
                     self._owners[position] = reader.step
-        self._open[thread] = reader.stack
         return reader.steps
 
 

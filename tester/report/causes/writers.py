@@ -20,33 +20,30 @@ from tester.report.causes.code_facts import Code
 from tester.report.causes.dependencies import Dependencies, Edge, Question
 from tester.report.causes.steps import Step
 
-__all__ = ["Writer", "changes_state", "is_routine_write", "last_writes", "sets_a_timer", "writers_for"]
+__all__ = ["changes_state", "is_routine_write", "last_writes", "sets_a_timer", "writers_for"]
 
 _WITHIN_A_HOST = Edge.LOCAL, Edge.CLOSURE, Edge.RESULT
 _OF_VALUES = *_WITHIN_A_HOST, Edge.MESSAGE
 _MOST_QUESTIONS = 60
 
 
-class Writer(NamedTuple):
+class _Writer(NamedTuple):
     """A step that wrote a value, or woke a thread. `hops` counts the messages that carried the value to its user."""
 
     step: Step
     hops: int
 
 
-def writers_for(graph: Dependencies, users: Sequence[Step], is_suspect: Callable[[Step], bool]) -> list[Writer]:
+def writers_for(graph: Dependencies, users: Sequence[Step], is_suspect: Callable[[Step], bool]) -> list[Step]:
     """Returns the steps that wrote what `users` read, or that woke them, the likeliest cause first."""
-    found: dict[Step, Writer] = {}
-    for writer in sorted(_writers(graph, users, is_suspect), key=_rank):
-        found.setdefault(writer.step, writer)
-    return list(found.values())
+    return list(dict.fromkeys(writer.step for writer in sorted(_writers(graph, users, is_suspect), key=_rank)))
 
 
-def _rank(writer: Writer) -> tuple[int, int, int]:
+def _rank(writer: _Writer) -> tuple[int, int, int]:
     return writer.hops, -writer.step.at, -writer.step.position
 
 
-def _writers(graph: Dependencies, users: Sequence[Step], is_suspect: Callable[[Step], bool]) -> Iterator[Writer]:
+def _writers(graph: Dependencies, users: Sequence[Step], is_suspect: Callable[[Step], bool]) -> Iterator[_Writer]:
     hops = {Question(step): 0 for step in users}
     waiting = list(hops)
     for question in islice(waiting, _MOST_QUESTIONS):  # the list grows while it is read
@@ -54,7 +51,7 @@ def _writers(graph: Dependencies, users: Sequence[Step], is_suspect: Callable[[S
             if answer.step.is_in_a_lock:
                 continue
             if edge is Edge.WAKER or (edge is Edge.FIELD and changes_state(answer.step)):
-                yield Writer(answer.step, hops[question])
+                yield _Writer(answer.step, hops[question])
             elif edge in _OF_VALUES and answer not in hops:
                 is_on_the_host = answer.step.of.trail.host == question.step.of.trail.host
                 hops[answer] = hops[question] if is_on_the_host else hops[question] + 1

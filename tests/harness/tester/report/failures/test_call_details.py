@@ -57,10 +57,11 @@ def test_a_log_that_is_rebuilt_is_told_as_it_was_observed_afterwards(tmp_path):
 
 
 def test_a_new_role_precedes_the_later_writes_of_its_call(tmp_path):
-    report = of_mutant("sender-commits-an-older-term", tmp_path)
+    change = "self.next_index = [self.last() + 1]", "self.next_index = [self.last() + 2]"
+    report = of_go_shaped("test_initial_election", tmp_path, change)
 
     texts = [event.text for event in report.story.events]
-    assert texts.index("leader, term 3") < texts.index("match_index = [0, 0, 0, 0, 0]")
+    assert texts.index("leader, term 1") < texts.index("next_index = [2, 2, 2]")
 
 
 def test_a_server_is_down_between_a_crash_and_a_restart_in_the_same_instant(tmp_path):

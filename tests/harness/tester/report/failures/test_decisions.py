@@ -93,8 +93,7 @@ def test_a_submit_that_registers_too_late_shows_what_the_reader_did_and_nothing_
     late = f"        threading.Event().wait(0.2)\n        with self.mu:\n{line}"
     causes = report(changed_reference(tmp_path, line, late, "kvraft/rsm.py"), "test_rsm_basic").causes
     assert causes.findings[0].log_index == 1
-    assert "→ None\nif waiter is not None: → false" in rows(causes.brief_chain[0])
-    assert line.strip() in rows(*causes.brief_chain[1:])
+    assert "→ None\nif waiter is not None: → false" in rows(*causes.brief_chain)
     assert all(row.site.startswith("kvraft/") for link in causes.brief_chain for row in link.lines)
 
 

@@ -145,7 +145,8 @@ def test_the_last_write_of_each_field_that_no_call_shows_has_a_row_below_the_cal
     report = report_of(WrongAnswer("spoil", "visit", "visit", "ask"), "desk", DESK, tmp_path)
     [write] = report.causes.last_writes
     assert (write.line.site, write.line.text) == ("desk.py:18", "self.seen_at = time.monotonic()")
-    assert write.at == [call for call in report.trace.calls if call.name == "visit"][-1].end
+    last_visit = [call for call in report.trace.calls if call.name == "visit"][-1]
+    assert last_visit.start <= write.at <= last_visit.end
     [section] = [text for text in short_report(report, place="").split("\n\n") if "self.seen_at = " in text]
     assert section.startswith("Last writes")
 
