@@ -6,7 +6,7 @@ The event that breaks a rule usually only announces an earlier decision, often o
     an applied entry                  <--  the write of the commit index, or of that entry
     a lost or changed entry           <--  the last write of the log
     an applied snapshot               <--  the writes that installed it, and that made it
-    a wait that never ends            <--  the write that should have ended it
+    a wait that never ends            <--  the write that should have ended it, or the handling of its log entry
 
 `tester.report.state` says which fields hold the role, the term, the log, the commit index and the snapshot. If it finds
 none, the report begins with the call that handled or created the verdict's message.
@@ -14,26 +14,24 @@ none, the report begins with the call that handled or created the verdict's mess
 
 from __future__ import annotations
 
-import ast
 from collections.abc import Callable, Iterator, Set
-from itertools import takewhile
+from itertools import islice, takewhile
 
 from labrpc.analysis.recording.recording import Change, Recording, Variable
 from tester.judge.applied_commands import IN_ORDER, SAME_COMMAND, SNAPSHOT_STATE
 from tester.judge.election_timers import TIMER_RESET
-from tester.judge.progress import LEADER_IN_TIME
 from tester.judge.trace.run_elements import Message
 from tester.report.case import Case
 from tester.report.causes.chain import Finding
-from tester.report.causes.code_facts import uses_of
 from tester.report.causes.comparisons.source_facts import attribute_of
 from tester.report.causes.dependencies import Dependencies
-from tester.report.causes.guards import guards_of
+from tester.report.causes.guards import guards_of, last_whole_iteration
+from tester.report.causes.service_reactions import handling_of_index
 from tester.report.causes.steps import Step
 
 __all__ = ["Decisions"]
 
-_FARTHEST = 200
+_MOST_WRITES, _FARTHEST = 4, 200
 
 
 class Decisions:
@@ -43,9 +41,6 @@ class Decisions:
 
     def of_raft(self, action: Step | None) -> list[Step]:
         """Returns the decisions behind a verdict on Raft. `action` is the step that made the blamed event."""
-        verdict = self._verdict
-        if verdict.breaks(LEADER_IN_TIME) and not verdict.facts.get("overdue"):  # else a server does not even try
-            return list(filter(None, [self._count_of_the_last_vote()]))
         if action is None:
             return []
         return list(filter(None, self._behind(action)))
@@ -58,27 +53,13 @@ class Decisions:
         if verdict.breaks(SAME_COMMAND):
             return [self._write_of_the_entry(action), self._commit(action)]
         if verdict.breaks(IN_ORDER):  # the applying thread decides the order itself
-            return [action, self._overtaking_snapshot(action), _loose_hand_over(action), self._commit(action)]
+            return [action, _loose_hand_over(action), self._commit(action)]
         variable = self._run.topic.variable
         if variable is Variable.COMMIT:
             return [self._commit(action)]
         if variable is Variable.SNAPSHOT:
             return self._of_a_snapshot(action)
         return [_last_write(action, self._names[variable])] if variable else []
-
-    def _overtaking_snapshot(self, action: Step) -> Step | None:
-        """If another thread gave the service a snapshot right before the entry of `action`, returns its step."""
-        notes = self._run.notes(action.of.trail.host, "boot", "apply", "snapshot")
-        earlier_notes = (note for note in notes if note.order < self._verdict.blamed_event)
-        previous = max(earlier_notes, key=lambda note: note.order, default=None)
-        if previous is None or previous.kind != "snapshot" or previous.order not in self._origins:
-            return None
-        step = self._graph.step_of(self._origins[previous.order])
-        if step is None or step.frame.thread == action.frame.thread:
-            return None
-        # That step has built the message, and a later one may hand it over.
-        rest_of_the_call = step.frame.steps[step.number : step.number + _FARTHEST]
-        return next((other for other in rest_of_the_call if "apply_ch" in uses_of(*other.code.inputs).names), step)
 
     def _of_a_snapshot(self, action: Step) -> list[Step | None]:
         """Returns the writes with which the server installed the snapshot, and those with which its leader got it."""
@@ -93,13 +74,16 @@ class Decisions:
         return [first, second, *(step for step in beside if names & step.code.changes)]
 
     def of_wait(self, finding: Finding) -> list[Step]:
-        """If `finding` names a thread that has missed its wake-up, returns the other thread's write, and the wait."""
+        """If `finding` names a thread that has missed its wake-up, returns what the other thread did, and the wait."""
         if not finding.origins:
             return []
         origin = finding.origins[-1]
         wait = self._graph.incarnations[origin.trail].waiting_at(origin.step, "".join(origin.stack[:1]))
         if wait is None:
             return []
+        if finding.log_index:
+            registration = islice(_registration(wait), _MOST_WRITES)
+            return [*handling_of_index(wait.of, finding.log_index), *registration, *last_whole_iteration(wait)]
         return [*write, wait] if (write := _unnoticed_write(wait)) else []
 
     def _commit(self, action: Step) -> Step | None:
@@ -120,14 +104,6 @@ class Decisions:
             action, self._names[Variable.LOG], lambda change: change.edit is None or change.edit.first <= index
         )
 
-    def _count_of_the_last_vote(self) -> Step | None:
-        """Returns the end of a candidate's handling of the last vote that was granted to it."""
-        replies = [vote.reply for vote in self._run.votes if vote.granted and vote.reply and vote.reply.arrivals]
-        latest = (reply for reply in replies[-1:] if reply.sender_term >= self._run.votes[-1].term - 1)
-        steps = [step for reply in latest for step in self._reaction_to(reply)]
-        deciding = [step for step in steps if self._names[Variable.ROLE] & (step.code.changes | step.code.assigns)]
-        return next(reversed(deciding or steps), None)
-
     def _reaction_to(self, message: Message) -> list[Step]:
         origin = self._origins.get(message.order)
         return [] if origin is None else self._graph.reaction_to(origin, message.target)
@@ -142,28 +118,9 @@ def _changes_before(step: Step, names: Set[str], fits: Callable[[Change], bool])
 
 
 def _storing_step(handling: list[Step], log_names: Set[str]) -> Step | None:
-    """Returns the step of a request's `handling` that wrote to the log, or else the one that skipped the write."""
+    """Returns the step of a request's `handling` that wrote to the log, or else its last step."""
     writes = [step for step in handling if log_names & step.code.changes]
-    skips = [step for step in handling if _guards_a_log_write(step, log_names)]
-    return next(iter(writes or skips[-1:] or handling[-1:]), None)
-
-
-def _guards_a_log_write(step: Step, log_names: Set[str]) -> bool:
-    """Whether `step` is an `if` around a write to the log, or one that can skip such a write in its loop."""
-    code = step.code
-    if not isinstance(code.node, ast.If):
-        return False
-    blocks = [code, *code.loops] if code.may_leave else [code]
-    return any(_written_by(node) in log_names for block in blocks for node in ast.walk(block.node))
-
-
-def _written_by(node: ast.AST) -> str:
-    match node:
-        case ast.Attribute(ctx=ast.Store()):
-            return node.attr
-        case ast.Subscript(ctx=ast.Store() | ast.Del()) | ast.Attribute(attr="append" | "extend"):
-            return attribute_of(ast.unparse(node.value))
-    return ""
+    return next(iter(writes or handling[-1:]), None)
 
 
 def _is_a_number(change: Change) -> bool:
@@ -187,6 +144,15 @@ def _loose_hand_over(action: Step) -> Step | None:
     loop = action.callers()[-1]
     earlier = reversed(loop.frame.steps[max(loop.number - _FARTHEST, 0) : loop.number])
     return next((step for step in earlier if step.has_raised or "Thread" in step.code.calls), None)
+
+
+def _registration(wait: Step) -> Iterator[Step]:
+    """Yields the call of `Raft.start` that preceded `wait` in its thread, and the service's writes since that call."""
+    steps = wait.of.of_thread(wait.frame.thread)
+    own = [step for step in steps if step.code.file == wait.code.file and step.position < wait.position]
+    for first in [number for number, step in enumerate(own) if "start" in step.code.calls][-1:]:
+        yield own[first]
+        yield from (step for step in own[first:] if step.code.changes and not step.code.function.endswith("__init__"))
 
 
 def _unnoticed_write(wait: Step) -> list[Step]:

@@ -111,13 +111,6 @@ class Leads:
             return code.at_result(call) if call is case.calls[0] or not is_shown else []
         return []
 
-    def with_last_change(self, code: SubjectCode, leads: Sequence[Lead]) -> list[Lead]:
-        """Adds the last change of a key or a lock. It comes first if it is what a clerk waits for."""
-        change = [*code.at_receiver(code.last_change), *code.at_sender(code.last_change)]
-        if code.subject.case.is_waiting:
-            return [*change, *leads]
-        return [*leads, *(lead._replace(most_calls=USUAL_CALLS) for lead in change)]
-
     def _saves_before(self, leads: Sequence[Lead]) -> list[Lead]:
         """If one of `leads` is the restart of a Raft, returns the calls that saved what the restart has read."""
         steps = (lead.steps[0] for lead in leads)

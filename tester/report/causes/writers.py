@@ -18,6 +18,7 @@ from typing import NamedTuple
 
 from tester.report.causes.code_facts import Code
 from tester.report.causes.dependencies import Dependencies, Edge, Question
+from tester.report.causes.excerpts import is_accessor
 from tester.report.causes.steps import Step
 
 __all__ = ["changes_state", "is_routine_write", "last_writes", "sets_a_timer", "writers_for"]
@@ -70,18 +71,21 @@ def _answers(
 
 
 def last_writes(graph: Dependencies, readers: Sequence[Step], is_suspect: Callable[[Step], bool]) -> list[Step]:
-    """Returns the last write of each field that `readers` have read, also through variables and helpers.
+    """Returns the last write of each field that `readers` have read, also through variables and accessors.
 
     The writes are in the order of time. A first value counts only if the constructor has computed it.
     """
     write_by_code: dict[Code, Step] = {}
+    frames = {step.frame for step in readers}
     waiting = [Question(step) for step in readers]
     for question in islice(waiting, _MOST_QUESTIONS):  # the list grows while it is read
         for edge, answer in _answers(graph, question, is_suspect, is_a_user=True):
             if edge is Edge.FIELD and _sets_a_field(answer.step):
                 write_by_code.setdefault(answer.step.code, answer.step)
             elif edge in _WITHIN_A_HOST and answer not in waiting:
-                waiting.append(answer)
+                # A helper that does work of its own, such as finding a leader, reads fields that are its own affair.
+                if edge is not Edge.RESULT or answer.step.frame in frames or is_accessor(answer.step.frame):
+                    waiting.append(answer)
     return sorted(write_by_code.values(), key=lambda write: write.position)
 
 

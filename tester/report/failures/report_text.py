@@ -49,7 +49,7 @@ def report_text(
         parts.picture(),
         parts.detail(),
         parts.code(is_whole=True),
-        parts.last_writes(),
+        parts.last_writes(is_whole=True),
         parts.shrunk(_MOST_DECISIONS),
         parts.output(_OUTPUT_LINES),
         parts.unclipped(),

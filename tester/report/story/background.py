@@ -6,7 +6,7 @@ from collections import Counter
 from collections.abc import Collection, Iterator, Sequence
 from itertools import pairwise
 
-from labrpc.base.host_names import group_of, is_clerk
+from labrpc.base.host_names import group_of
 from tester.base.text import listed
 from tester.judge.trace.message_text import kind_of
 from tester.judge.trace.packet_text import is_control_packet
@@ -39,8 +39,6 @@ def add_roles(draft: Draft, suspects: Collection[str]) -> None:
     for change in _newest_leader(draft, suspects, range(events[0].at, events[-1].at + 1)):
         draft.add(change.event())
     _add_terms_of_followers(draft, changes)
-    if events[-1].order > draft.last and is_clerk(events[-1].host):  # the clerk is still waiting
-        _add_missed_leader(draft)
 
 
 def _add_terms_of_followers(draft: Draft, changes: Sequence[RoleChange]) -> None:
@@ -52,14 +50,6 @@ def _add_terms_of_followers(draft: Draft, changes: Sequence[RoleChange]) -> None
             earlier_changes = [change for change in changes if change.host == follower and change.at < arrow.at]
             if earlier_changes and (earlier_changes[-1].term or 0) > 1:  # the first term surprises nobody
                 draft.add(earlier_changes[-1].event())
-
-
-def _add_missed_leader(draft: Draft) -> None:
-    """Gives the last leader a lane, even if no request of the story has reached it."""
-    hosts = {host for event in draft.events for host in event.hosts}
-    for change in [change for change in draft.role_changes if change.role == "L"][-1:]:
-        if change.host not in hosts:
-            draft.add(change.event())
 
 
 def _time_for(draft: Draft, host: str, event: StoryEvent) -> int:

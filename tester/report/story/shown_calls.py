@@ -36,7 +36,6 @@ def add_shown_calls(draft: Draft, causes: Causes) -> dict[int, str]:
         rows = [row for row in _rows_of(draft, link, causes) if not row.event.call]
         if not any(row.site for row in rows):
             rows += (row for row in _change_of_role(draft, link) if not row.event.call)
-        _add_passed_on_snapshot(draft, link)
         numbered_event = rows[0].event if rows else _run_of(draft, link)
         numbered_event.call = number
         if marked_row := _row_to_mark(rows, link):
@@ -121,29 +120,6 @@ def _handled(draft: Draft, link: Link) -> list[StoryEvent]:
     # The server may have changed its role in the meantime, which is a classic source of bugs.
     text = f"handles {label(message, draft.trace.messages.get(message.reply_to), Detail(term=True))}"
     return [draft.note(Kind.ACTION, link.decided_at, link.host, text)]
-
-
-def _add_passed_on_snapshot(draft: Draft, link: Link) -> None:
-    """Adds the request with the snapshot that the call applies or installs, if another thread has received it."""
-    if link.arrival:
-        return
-    snapshot_indices = set(_snapshot_indices(draft, link))
-    for append in reversed(draft.run.appends_to(link.host)):
-        has_arrived = any(at <= link.at for at in append.message.arrivals) and append.message.order <= draft.last
-        if append.is_snapshot and append.last in snapshot_indices and has_arrived:
-            draft.add_exchange(append.message)
-            return
-
-
-def _snapshot_indices(draft: Draft, link: Link) -> Iterator[int]:
-    """Yields the index of a snapshot that the call has applied, or up to which it has dropped the log."""
-    element = draft.element(link.event)
-    if isinstance(element, Note) and element.kind == "snapshot":
-        yield element.value
-    write_times = {write.at for write in link.changes}
-    for old, new in draft.states.changes(link.host):
-        if new.at in write_times and new.log and (old.log is None or new.log.first > old.log.first):
-            yield from (new.log.first - 1, new.log.first)  # some logs keep the snapshot's last entry
 
 
 def _change_of_role(draft: Draft, link: Link) -> list[_Row]:

@@ -11,14 +11,13 @@ object inside the applied command. If their states are large, they are compared 
 from __future__ import annotations
 
 import functools
-from collections.abc import Callable, Iterator, Sequence
-from typing import NamedTuple
+from collections.abc import Callable, Sequence
 
 from labrpc.analysis.recording.machine_states import MachineState, MachineStates
 from labrpc.analysis.recording.recording import Change, Origin
 from labrpc.base.host_names import host_title
-from tester.base.text import listed, seconds, short_repr
-from tester.judge.trace.run_elements import Message, RunTrace
+from tester.base.text import seconds
+from tester.judge.trace.run_elements import RunTrace
 from tester.report.case import Case
 from tester.report.causes.chain import Finding
 from tester.report.causes.comparisons.differences import difference
@@ -28,83 +27,23 @@ from tester.report.causes.named_events import answerers
 
 __all__ = ["diverged_replicas", "lost_in_a_snapshot"]
 
-_INDIRECT = "snapshot", "restore", "vars", "__dict__", "asdict", "dumps"
-"""A `snapshot` or `restore` method that uses one of these names may handle a field without naming the field."""
-
-
-class _Loss(NamedTuple):
-    field: str
-    before: MachineState
-    after: MachineState
-
 
 def lost_in_a_snapshot(case: Case, states: MachineStates, source: SourceFacts) -> Finding | None:
-    """Finds a field that was lost when a server restored a snapshot.
-
-    If several restores lost a field, one that made a server wrongly refuse a put is preferred. Otherwise the latest
-    is chosen. Only restores that can explain the verdict count.
-    """
+    """Finds the latest restore of a snapshot that has lost a field, among those that can explain the verdict."""
     differing = _field_finder(states, source)
-    losses = [_Loss(field, *pair) for pair in states.restores[::-1] if (field := differing(*pair))]
-    losses = [loss for loss in losses if can_explain(case.trace, case.verdict, loss.after.origin)]
-    for request, reply in _repeated_and_refused(case) if losses else ():
-        for loss in losses:
-            if keys := _lost_keys(loss, request, reply):
-                return _describe(loss, keys[0], reply, case, source)
-    return _describe(losses[0], None, None, case, source) if losses else None
-
-
-def _repeated_and_refused(case: Case) -> Iterator[tuple[Message, Message]]:
-    """Finds puts that took effect, as a get shows, but whose retry was refused with the error VERSION.
-
-    For each such put, yields (the first request, the reply that refused the retry).
-    """
-    requests = list(case.clerks.all())
-    read = {(get.key, get.value, get.version - 1) for get in requests if not get.is_put}
-    firsts: dict[object, Message] = {}
-    for attempt in requests:
-        if attempt.is_put and (put := (attempt.key, attempt.value, attempt.version)) in read:
-            first = firsts.setdefault((attempt.request.source, put), attempt.request)
-            if first is not attempt.request and attempt.reply is not None and attempt.error == "VERSION":
-                yield first, attempt.reply
-
-
-def _lost_keys(loss: _Loss, request: Message, reply: Message) -> list[int | str]:
-    """Returns the keys that `loss` removed or changed in a dict, and that occur as values in `request`.
-
-    An example is a clerk's ID in a table of duplicates. Returns [] unless the snapshot was taken after `request`, and
-    the server that sent `reply` restored it before replying.
-    """
-    field, before, after = loss
-    had, has = before.fields[field], after.fields[field]
-    is_between = request.sent < before.origin.at and after.origin.at < reply.sent
-    if not (is_between and after.origin.host == reply.source and type(had) is type(has) is dict):
-        return []
-    return [key for key in request.body.fields.values() if type(key) in (int, str) and had.get(key) != has.get(key)]
-
-
-def _describe(loss: _Loss, key: object, refusal: Message | None, case: Case, source: SourceFacts) -> Finding:
-    field, before, after = loss
-    which = f"the snapshot of index {after.log_index}" if after.log_index else "a snapshot"
-    text = f"{host_title(after.origin.host)} restored {which} at {seconds(after.origin.at)}"
-    events = _latest(case.trace, after.origin, ("boot", "snapshot"))
-    if refusal is None:
+    for before, after in reversed(states.restores):
+        field = differing(before, after)
+        if not field or not can_explain(case.trace, case.verdict, after.origin):
+            continue
+        which = f"the snapshot of index {after.log_index}" if after.log_index else "a snapshot"
         found = difference(field, before.fields[field], after.fields[field], case.facts.get("key"))
-        text += f": {found.path} was {found.one} at the snapshot, but {found.other} after restore()"
-    else:
-        text += ", and then refused a repeated put request that had already taken effect"
-        events += (refusal.order,)
-    methods, names = {"snapshot": before.origin, "restore": after.origin}, (attribute_of(field), *_INDIRECT)
-    if blind := [name for name, origin in methods.items() if source.distance(origin.stack[0], names) is None]:
-        verb = "does" if len(blind) == 1 else "do"
-        text += (
-            f"; do_op() changes {field if refusal else 'that field'}, but {listed(f'{name}()' for name in blind)} "
-            f"{verb} not mention the field"
+        text = (
+            f"{host_title(after.origin.host)} restored {which} at {seconds(after.origin.at)}: "
+            f"{found.path} was {found.one} at the snapshot, but {found.other} after restore()"
         )
-    elif refusal is not None:
-        text += f"; restore() did not bring back {field}[{short_repr(key)}]"
-    is_cause = not case.topic.is_of_raft
-    return Finding(text, tuple(methods.values()), events, is_cause, names_a_lost_field=is_cause and bool(blind))
+        events = _latest(case.trace, after.origin, ("boot", "snapshot"))
+        return Finding(text, (before.origin, after.origin), events, is_cause=not case.topic.is_of_raft)
+    return None
 
 
 def diverged_replicas(

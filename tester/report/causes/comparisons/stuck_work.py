@@ -8,7 +8,6 @@ recognised by its code. For example, the thread that applies entries is the one 
 
 from __future__ import annotations
 
-from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
 from itertools import chain
 from typing import NamedTuple
@@ -17,16 +16,13 @@ from labrpc.analysis.recording.thread_waits import Wait
 from labrpc.base.code_rules import CALLS_RETURN, ENDS_AFTER_KILL, HANDLERS_RETURN, NO_DEADLOCK, RUN_LIMIT
 from labrpc.base.host_names import group_of, host_title
 from labrpc.base.thread_names import CALL, is_of_the_lab, shown_name
-from labrpc.wire.codec import Record
-from tester.base.text import listed, seconds
+from tester.base.text import seconds
 from tester.judge import graded_rules
 from tester.judge.convergence import CONVERGES
 from tester.judge.progress import APPLIED_IN_TIME, LEADER_IN_TIME, SAME_TERM
 from tester.judge.trace.faults import PAUSE
-from tester.judge.trace.message_text import words
-from tester.judge.trace.payload_decoding import err_of
 from tester.judge.trace.raft_exchanges import Append, Vote
-from tester.judge.trace.run_elements import RAFT, Message, Note
+from tester.judge.trace.run_elements import Note
 from tester.report.case import Case
 from tester.report.causes.chain import Finding
 from tester.report.causes.comparisons.source_facts import SourceFacts
@@ -36,7 +32,6 @@ __all__ = ["stuck_work"]
 _LONG_NS = 500_000_000
 _MOMENT_NS = 10_000_000
 """A thread that has waited for a lock for less than this is not stuck, unless the lock's holder has waited longer."""
-_MOST_ERRORS = 3
 
 _READS = ("do_op",)
 _APPLIES = "ApplyMsg", "apply_ch"
@@ -71,8 +66,6 @@ def stuck_work(case: Case, waits: Mapping[str, Sequence[Wait]], source: SourceFa
         steps.append(end.not_woken())
     if verdict.breaks(*_OF_RAFT):
         steps += end.not_replicated(), end.not_elected()
-    if verdict.breaks(*_OF_CALLS):
-        steps.append(end.not_returned())
     if verdict.breaks(HANDLERS_RETURN, CALLS_RETURN, CONVERGES):
         steps.append(end.longest_wait())
     return next(chain(*steps), None)
@@ -116,11 +109,6 @@ class _Backlog(NamedTuple):
     @property
     def has_only_loaded_a_snapshot(self) -> bool:
         return self.last is not None and self.last.kind == "boot" and self.last.snapshot_size > 0
-
-
-class _Answer(NamedTuple):
-    request: Message
-    reply: Message
 
 
 class _EndOfRun:
@@ -216,21 +204,12 @@ class _EndOfRun:
         leader = self._newest_leader()
         if leader is None or self._verdict.breaks(LEADER_IN_TIME, SAME_TERM):  # these rules are about elections
             return
-        role = self._roles[leader]
-        term = role.term or 0
-        if not self._is_old(role.start):
-            yield from self._late_start(leader, term)
+        term = self._roles[leader].term or 0
         progress = self._progress[leader]
         index = min(self._verdict.index or progress.last_index, progress.last_index)
         for peer in self._servers():
             if peer != leader and index:
                 yield from self._not_acknowledged(leader, peer, term, index)
-
-    def _late_start(self, leader: str, term: int) -> Iterator[Finding]:
-        for append in self._run.appends_by_leader.get((leader, term), [])[:1]:
-            request = append.message
-            text = f"{host_title(leader)} has sent AppendEntries in term {term} only since {seconds(request.sent)}"
-            yield self._finding(text, self._thread(leader, _ELECTS), (request.order,))
 
     def _leader_title(self, host: str) -> str:
         """A server that has sent AppendEntries may have stepped down since, without any message."""
@@ -241,22 +220,18 @@ class _EndOfRun:
         return max(leaders, key=lambda host: self._roles[host].term or 0, default=None)
 
     def _not_acknowledged(self, leader: str, peer: str, term: int, index: int) -> Iterator[Finding]:
-        """If `peer` has not acknowledged `index`, describes the leader's silence, or the peer's recent reply."""
+        """If `peer` has not acknowledged `index`, describes its recent reply."""
         appends = self._run.conversations.get((leader, peer, term), [])
-        if any(_acknowledges(append, index) for append in appends):
+        if not appends or any(_acknowledges(append, index) for append in appends):
             return
-        sender = self._thread(leader, _REPLICATES, peer)
-        text = f"{host_title(peer)} has not acknowledged index {index} to {self._leader_title(leader)}"
-        silence = f"{text}, which has sent {host_title(peer)} no AppendEntries"
-        if not appends:
-            yield self._finding(f"{silence} in term {term}", sender)
-            return
-        if self._is_old(appends[-1].message.sent):
-            yield self._finding(f"{silence} since {seconds(appends[-1].message.sent)}", sender)
         answered = max(appends, key=lambda append: append.reply.order if append.reply else 0)
         if answered.reply is not None and not self._is_old(answered.reply.sent):
+            text = (
+                f"{host_title(peer)} has not acknowledged index {index} to {self._leader_title(leader)} "
+                f"(its last reply {_reply_in_words(answered)})"
+            )
             events = answered.message.order, answered.reply.order
-            yield self._finding(f"{text} (its last reply {_reply_in_words(answered)})", sender, events)
+            yield self._finding(text, self._thread(leader, _REPLICATES, peer), events)
 
     # -------------------------------------------------------------- the election
 
@@ -285,68 +260,7 @@ class _EndOfRun:
         )
         return self._finding(text, self._thread(request.source, _ELECTS), (request.order,))
 
-    # -------------------------------------------------------------- calls and threads that wait
-
-    def not_returned(self) -> Iterator[Finding]:
-        """Describes a call by the test that has not returned.
-
-        The findings name the latest request that the call sent. If a handler is still working on that request, they
-        name the handler too.
-        """
-        name = f"{CALL}{self._verdict.facts.get('call') or ''}"
-        hosts = self._hosts[:1] if self._verdict.breaks(CALLS_RETURN) else self._hosts
-        for host in hosts:
-            wait = next((wait for wait in self._waits[host] if wait.origin.thread.startswith(name)), None)
-            if wait is not None:
-                yield from self._latest_requests(host, wait)
-
-    def _latest_requests(self, host: str, call: Wait) -> Iterator[Finding]:
-        """Describes the answers that `host` keeps getting, or else its last request. Raft's RPCs do not count."""
-        requests = [sent for sent in self._run.sent_by(host) if not sent.reply_to and sent.service != RAFT]
-        if answers := self._answers_to(host):
-            request, reply = answers[-1]
-            is_answered = any(answer.request is requests[-1] for answer in answers)
-            # A caller that retries nearly always has one request under way, so a recent answer says more.
-            if is_answered or not self._is_old(reply.sent):
-                text = f"{host_title(host)} {self._answers_in_call(host, answers)}"
-                yield self._finding(text, call, (request.order, reply.order))
-        if requests:
-            yield from self._unanswered(requests[-1], call)
-
-    def _answers_to(self, host: str) -> list[_Answer]:
-        """Returns the answers that have reached `host`, in the order of their arrival, except for those of Raft."""
-        answers = [
-            _Answer(request, reply)
-            for request, reply in self._run.answers
-            if request.source == host and request.service != RAFT and reply.arrivals
-        ]
-        return sorted(answers, key=lambda answer: answer.reply.arrival_orders[0])
-
-    def _unanswered(self, request: Message, call: Wait) -> Iterator[Finding]:
-        """Describes the handler that still works on `request`, if there is one, and then the `call` that sent it."""
-        caller = host_title(request.source)
-        server = host_title(request.target)
-        handlers = [wait for wait in self._waits.get(request.target, ()) if wait.origin.thread == request.method]
-        has_reply = any(asked is request for asked, _ in self._run.answers)
-        if request.arrivals and not has_reply and handlers:
-            text = f"{server} has not answered {request.method} from {caller}"
-            yield self._finding(text, handlers[0], (request.order,))
-        is_a_write = request.method in ("Storage.begin_write", "Storage.end_write")
-        method = "Storage.write" if is_a_write else request.method
-        text = f"{caller} has no answer from {server} to its last {method} request"
-        yield self._finding(text, call, (request.order,))
-
-    def _answers_in_call(self, host: str, answers: Sequence[_Answer]) -> str:
-        """Returns a phrase that counts the errors in the replies that `host` received during its latest call.
-
-        If there are none, the phrase describes the last reply.
-        """
-        began = max((call.order for call in self._trace.calls if call.host == host), default=0)
-        replies = (reply for request, reply in answers if request.order > began and isinstance(reply.body, Record))
-        if with_errors := [reply for reply in replies if "err" in reply.body.fields]:
-            return f"has received {_counted_errors(with_errors)} in this call"
-        reply = answers[-1].reply
-        return f"last got {words(reply.body, 50)} from {host_title(reply.source)}"
+    # -------------------------------------------------------------- threads that wait
 
     def longest_wait(self) -> Iterator[Finding]:
         """Describes the waiting threads of the host at fault.
@@ -481,16 +395,6 @@ def _reply_in_words(append: Append) -> str:
     if append.is_snapshot:
         return "refused a snapshot"
     return f"refused a request with prev_log_index {append.first - 1}"
-
-
-def _counted_errors(replies: Sequence[Message]) -> str:
-    """Lists the most frequent errors of `replies`, as in "7 WRONG_LEADER from server 0 and 2 other answers"."""
-    errors = Counter((err_of(reply.body), reply.source) for reply in replies)
-    frequent = errors.most_common(_MOST_ERRORS)
-    counts = [f"{count} {err} from {host_title(source)}" for (err, source), count in frequent]
-    if others := len(replies) - sum(count for _, count in frequent):
-        counts.append("1 other answer" if others == 1 else f"{others} other answers")
-    return listed(counts)
 
 
 def _thread_on(host: str, name: str) -> str:

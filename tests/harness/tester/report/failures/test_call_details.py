@@ -111,21 +111,6 @@ def test_a_long_wait_between_two_lines_has_a_sign(tmp_path):
     assert "… 0.5 s later" in calls_html(PageCause.of(causes))
 
 
-def test_a_snapshot_that_the_handler_passes_on_has_its_arrow(tmp_path):
-    handler = """InstallSnapshotReply:
-        self.offered = args
-        threading.Timer(0.001, lambda: self.install(self.offered)).start()
-        return InstallSnapshotReply(args.term)
-
-    def install(self, args):
-"""
-    keeps_any_log = " and self.term_of(index) == args.last_included_term", ""
-
-    report = of_go_shaped("test_snapshot_install_crash", tmp_path, ("InstallSnapshotReply:\n", handler), keeps_any_log)
-
-    assert "snapshot up to 3" in [event.text for event in report.story.events]
-
-
 OWN_LOCK = """class RWLock:
     def __init__(self):
         self.free = threading.Condition()
@@ -271,22 +256,6 @@ def test_the_failure_has_the_number_of_the_call_that_hangs(tmp_path):
     assert number
     last_line = report.causes.brief_chain[number - 1].lines[-1]
     assert (last_line.site, last_line.outcome) == (report.verdict.place, "")
-
-
-@pytest.mark.exhaustive
-def test_a_large_snapshot_leads_to_its_making_and_to_nothing_after_its_save(tmp_path):
-    report = of_mutant("snapshot-keeps-every-request-id", tmp_path)
-
-    assert "return encode((self.data, sorted(self.done)))" in rows(report.causes.brief_chain[0])
-    assert report.story.events[-1].is_failure
-
-
-@pytest.mark.exhaustive
-def test_an_overtaken_entry_leads_to_the_snapshot_that_overtook_it(tmp_path):
-    report = of_mutant("snapshot-put-by-its-handler", tmp_path)
-
-    [handler] = [link for link in report.causes.brief_chain if link.name == "install_snapshot"]
-    assert 'self._spawn("install", self.apply_ch.put, message)' in rows(handler)
 
 
 @pytest.mark.exhaustive

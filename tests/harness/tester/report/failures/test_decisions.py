@@ -78,11 +78,6 @@ def test_the_condition_with_which_a_loop_skips_an_entry_is_shown(report, go_shap
     assert loop[1] in rows(report(solution, "test_rejoin").causes.brief_chain[0])
 
 
-def test_a_role_that_is_assigned_to_a_local_variable_is_shown(report, go_shaped):
-    found = report(go_shaped("self.state = LEADER", "state = LEADER"), "test_initial_election")
-    assert "\nstate = LEADER" in rows(*found.causes.brief_chain)
-
-
 def test_a_wait_shows_the_write_that_did_not_wake_it(report, go_shaped):
     change = "self.commit_index = known\n                self.news.notify()", "self.commit_index = known"
     assert change[1] in rows(report(go_shaped(*change), "test_basic_agree").causes.brief_chain[0])
@@ -93,7 +88,8 @@ def test_a_submit_that_registers_too_late_shows_what_the_reader_did_and_nothing_
     late = f"        threading.Event().wait(0.2)\n        with self.mu:\n{line}"
     causes = report(changed_reference(tmp_path, line, late, "kvraft/rsm.py"), "test_rsm_basic").causes
     assert causes.findings[0].log_index == 1
-    assert "→ None\nif waiter is not None: → false" in rows(*causes.brief_chain)
+    assert "→ None\nif waiter is not None: → false" in rows(causes.brief_chain[0])
+    assert line.strip() in rows(*causes.brief_chain[1:])
     assert all(row.site.startswith("kvraft/") for link in causes.brief_chain for row in link.lines)
 
 

@@ -30,15 +30,16 @@ def report_of_situation(situation, solution, *, records=True):
 
 @pytest.mark.slow
 @pytest.mark.parametrize("removal", ["del self.waiters[index]", "self.waiters.pop(index)", "self.waiters.clear()"])
-def test_the_removal_of_a_waiter_by_the_held_thread_is_shown(tmp_path, removal):
+def test_a_failed_look_up_leads_to_the_removal_by_the_held_thread(tmp_path, removal):
     mistake = f"waiter.done.set()\n            if index in self.waiters:\n                {removal}\n            else:"
     solution = changed_reference(tmp_path, "if self.waiters.get(index) is waiter:", mistake, "kvraft/rsm.py")
 
     report = report_of_situation(service_races.reused_index, solution)
 
     hold, release = filter(is_about_a_thread, report.story.events)
-    [remover] = [call for call in report.causes.brief_chain if removal in rows(call)]
+    remover = report.causes.brief_chain[0]
     assert "submit" in hold.text
+    assert removal in rows(remover)
     assert remover.released_at == release.at
 
 

@@ -16,6 +16,7 @@ from tester.report.failures.evidence import Evidence
 from tester.report.failures.report import Report
 from tester.report.failures.second_run import second_run
 from tester.report.story.events import ARROWS, Kind
+from tests.harness.tester.report.failures.ticket_roll import Roll
 
 KIOSK = """\
 import socket, socketserver, time
@@ -83,14 +84,6 @@ class Client:
                 except TimeoutError:
                     continue
 """
-
-
-class Roll:
-    last = 0
-
-    def take(self, *requests):
-        self.last += 1
-        return self.last
 
 
 @pytest.fixture

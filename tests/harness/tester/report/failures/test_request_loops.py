@@ -13,6 +13,7 @@ from tester.engine.attempt import attempt
 from tester.report.failures.evidence import Evidence
 from tester.report.failures.report import Report
 from tester.report.failures.second_run import second_run
+from tests.harness.tester.report.failures.ticket_roll import Roll
 
 FAULTY_LINE = "ticket = taken % 2"
 
@@ -134,14 +135,6 @@ PROGRAMS = {
     "wsgiref": WSGIREF + HTTP_CLIENT,
     "xmlrpc": XMLRPC,
 }
-
-
-class Roll:
-    last = 0
-
-    def take(self, *requests):
-        self.last += 1
-        return self.last
 
 
 @pytest.fixture

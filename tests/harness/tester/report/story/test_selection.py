@@ -376,16 +376,3 @@ def test_a_clerk_that_never_returns_is_told_by_one_attempt_of_each_kind():
     arrows = [(event.kind, event.target) for event in story.events if event.target]
     assert arrows == [(Kind.LOST, "0"), (Kind.MESSAGE, "1"), (Kind.MESSAGE, "c0")]
     assert told(story)[-2:] == ["clerk 0 sends 40 such requests from 0.102 s on", "x c0 get('k') has not returned"]
-
-
-def test_a_clerk_that_never_asks_the_leader_is_drawn_beside_that_leader():
-    run = MadeUpRun()
-    run.elect("2", "1", 1)
-    run.call("c0", "get", "k")
-    begin = run.last
-    for _ in range(20):
-        run.rpc("c0", "1", "KV.get", {"key": "k"}, err="WRONG_LEADER")
-
-    story = run.story(CALLS_RETURN.broken("", "c0", events=[begin]))
-
-    assert {lane.host for lane in story.lanes} == {"c0", "1", "2"}
