@@ -38,7 +38,7 @@ def picture() -> str:
     gap = [Text("…", "dim"), Text()]
     box = [*screen[row("╭") : row("╰") + 1], Text()]
     diagram = screen[row("What happened") : row("[1]")]
-    faulty_call = screen[row("[2]") : row("[3]")]
+    faulty_call = screen[row("[2]") : row("Last writes")]
     replay = screen[row("replay ")].wrap(Console(), COLUMNS)
     lines = [*box, *diagram, *gap, *faulty_call, *gap, *replay]
     width = max(line.cell_len for line in lines)

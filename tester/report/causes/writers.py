@@ -80,12 +80,12 @@ def last_writes(graph: Dependencies, readers: Sequence[Step], is_suspect: Callab
     waiting = [Question(step) for step in readers]
     for question in islice(waiting, _MOST_QUESTIONS):  # the list grows while it is read
         for edge, answer in _answers(graph, question, is_suspect, is_a_user=True):
+            if edge is Edge.RESULT and answer.step.frame not in frames and not is_accessor(answer.step.frame):
+                continue  # a helper that does work of its own, such as finding a leader, has fields of its own
             if edge is Edge.FIELD and _sets_a_field(answer.step):
                 write_by_code.setdefault(answer.step.code, answer.step)
             elif edge in _WITHIN_A_HOST and answer not in waiting:
-                # A helper that does work of its own, such as finding a leader, reads fields that are its own affair.
-                if edge is not Edge.RESULT or answer.step.frame in frames or is_accessor(answer.step.frame):
-                    waiting.append(answer)
+                waiting.append(answer)
     return sorted(write_by_code.values(), key=lambda write: write.position)
 
 
