@@ -156,6 +156,9 @@ class Pages:
         html = _TAG_WITH_ADDRESS.sub(_with_address_first, html)
         html = re.sub(r'<(?P<tag>\w+) src="(?P<address>[^"]+)"', lambda found: self._picture(file, found), html)
         html = _LINK.sub(links.rewritten, _with_code_fitted(html)) + links.notes()
+        if links.is_on_paper:
+            # If only the space before such a tag overflows, WeasyPrint gives the previous word a line of its own.
+            html = re.sub(r"(?<=[^>\s]) (?=<(?:code|em|strong|a)\b)", "<span> </span>", html)
         return html.replace("</h1>", f"</h1>{self._version}", 1)
 
     def _picture(self, file: str, found: re.Match[str]) -> str:
@@ -238,14 +241,14 @@ class _Links:
     """
 
     def __init__(self, file: str, addresses: Mapping[str, str], *, is_on_paper: bool) -> None:
-        self._file, self._addresses, self._is_on_paper = file, addresses, is_on_paper
+        self._file, self._addresses, self.is_on_paper = file, addresses, is_on_paper
         self._numbers: dict[str, int] = {}
         """The number of each path or web address in the list at the end of the page."""
 
     def rewritten(self, link: re.Match[str]) -> str:
         address, text = link[1], link[2]
         if WEB_ADDRESS.match(address):
-            return link[0] + self._mark(unescape(address), text) if self._is_on_paper else link[0]
+            return link[0] + self._mark(unescape(address), text) if self.is_on_paper else link[0]
         path = target_of(self._file, unescape(address))
         if path in self._addresses:
             _, sign, anchor = address.partition("#")

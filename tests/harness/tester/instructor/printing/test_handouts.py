@@ -233,3 +233,14 @@ def test_a_handout_is_a_pdf_on_the_chosen_paper(pages, weasyprint, paper, width)
     content = weasyprint.HTML(string=page).write_pdf(uncompressed_pdf=True)
     assert 2 <= len(re.findall(rb"/Type /Page\b", content)) <= 8, "pages"
     assert f"/MediaBox [0 0 {width}".encode() in content
+
+
+def test_no_word_gets_a_line_of_its_own_because_the_space_after_it_does_not_fit(pages, weasyprint):
+    paragraphs = [f"{'word ' * 12}{'l' * count} If `code` and more words" for count in range(1, 70)]
+    own = Pages({**pages.tree, OWN_PAGE: "\n\n".join(paragraphs).encode()}, "", "a4")
+
+    printed = weasyprint.HTML(string=own.on_paper(OWN_PAGE, 1.4)).render()
+
+    boxes = (box for page in printed.pages for box in page._page_box.descendants())
+    line_counts = {len(box.children) for box in boxes if (box.element_tag, type(box).__name__) == ("p", "BlockBox")}
+    assert line_counts == {2}
