@@ -130,10 +130,20 @@ def test_it(cluster):
     assert (definitions_in(tmp_path / "old.py") == definitions_in(tmp_path / "new.py")) == is_same
 
 
-@pytest.mark.parametrize(("release", "lab"), [("0.3.0", "."), ("0.8.0", "lab")])
+@pytest.mark.parametrize(("release", "lab"), [("0.3.0", "."), ("0.8.0", "lab"), ("0.10.0", "course/lab")])
 def test_the_marker_of_a_lab_has_its_fields(tmp_path, release, lab):
     folder = unpack(release, tmp_path) / lab
     assert_contains(json.loads(marker_in(folder).text()), json.loads((folder / "release.json").read_bytes()))
+
+
+def test_a_course_still_hands_out_the_same_parts_and_the_given_raft(tmp_path, monkeypatch):
+    monkeypatch.chdir(unpack("0.10.0", tmp_path) / "course")
+
+    exit_code, printed = run_tester("release", "new-lab", "--course", "course.toml")
+
+    assert exit_code == 0, printed
+    assert marker_in(Path("new-lab")).parts == marker_in(Path("lab")).parts == ("2A", "2B", "2C", "2D", "3A", "3B")
+    assert Path("new-lab/given/raft/raft.py").is_file()
 
 
 def test_a_marker_with_hashes_of_contents_tells_a_comment_from_an_edit(tmp_path):
