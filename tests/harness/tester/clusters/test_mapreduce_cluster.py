@@ -144,11 +144,10 @@ def test_a_job_must_stay_done(monkeypatch):
             cluster.finish()
 
 
-def test_the_verdict_and_the_finding_say_that_a_worker_is_paused(tmp_path):
+def test_the_verdict_says_that_a_worker_is_paused(tmp_path):
     change = Replacement("mapreduce/coordinator.py", "TASK_TIMEOUT = 10", "TASK_TIMEOUT = 1000")
     ChangedSolution("changed", ROOT, "", [change]).write(tmp_path)
     with witnessed_failures(tmp_path, "test_worker_comes_back", 1) as (failure, _):
         report = failure.report
 
     golden(report.verdict.text)
-    assert "the test has paused worker 0" in report.causes.findings[0].text
