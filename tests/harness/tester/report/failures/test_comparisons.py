@@ -12,7 +12,7 @@ from labrpc.analysis.recording.recording import Origin
 from labrpc.analysis.recording.thread_waits import Wait
 from labrpc.base.code_rules import HANDLERS_RETURN
 from labrpc.virtual.green_thread import STALLED
-from labrpc.wire.journal import Booted
+from labrpc.wire.journal import Booted, Faulted
 from tester.base.text import contrasted
 from tester.clusters.run import Options, Plan, Run, Stretch
 from tester.engine.attempt import attempt
@@ -216,6 +216,13 @@ def test_a_short_stall_by_the_test_is_not_given_as_the_reason_for_stuck_work(sta
     trace = read([Booted(0, "0", 1, 0, 0)], end=1000 * MS)
     finding = stuck_work(Case(trace, HANDLERS_RETURN.broken("", "0")), waits, SourceFacts({}))
     assert (state in finding.text) == is_named
+
+
+def test_a_thread_of_a_paused_host_is_not_said_to_wait_of_its_own_accord():
+    waits = {"0": [Wait(Origin(100 * MS, "0", "ticker", ("raft/raft.py:1",), 0, 0), "sleeps")]}
+    trace = read([Booted(0, "0", 1, 0, 0), Faulted(200 * MS, "pause", "0")], end=1000 * MS)
+    finding = stuck_work(Case(trace, HANDLERS_RETURN.broken("", "0")), waits, SourceFacts({}))
+    assert ("the test has paused server 0" in finding.text, "sleeps" in finding.text) == (True, False)
 
 
 @pytest.mark.parametrize(("since_ms", "is_stuck"), [(999, False), (100, True)])
