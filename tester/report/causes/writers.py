@@ -16,7 +16,6 @@ from collections.abc import Callable, Iterator, Sequence
 from itertools import islice
 from typing import NamedTuple
 
-from tester.report.causes.code_facts import Code
 from tester.report.causes.dependencies import Dependencies, Edge, Question
 from tester.report.causes.excerpts import is_accessor
 from tester.report.causes.steps import Step
@@ -75,7 +74,7 @@ def last_writes(graph: Dependencies, readers: Sequence[Step], is_suspect: Callab
 
     The writes are in the order of time. A first value counts only if the constructor has computed it.
     """
-    write_by_code: dict[Code, Step] = {}
+    writes = []
     frames = {step.frame for step in readers}
     waiting = [Question(step) for step in readers]
     for question in islice(waiting, _MOST_QUESTIONS):  # the list grows while it is read
@@ -83,10 +82,12 @@ def last_writes(graph: Dependencies, readers: Sequence[Step], is_suspect: Callab
             if edge is Edge.RESULT and answer.step.frame not in frames and not is_accessor(answer.step.frame):
                 continue  # a helper that does work of its own, such as finding a leader, has fields of its own
             if edge is Edge.FIELD and _sets_a_field(answer.step):
-                write_by_code.setdefault(answer.step.code, answer.step)
+                writes.append(answer.step)
             elif edge in _WITHIN_A_HOST and answer not in waiting:
                 waiting.append(answer)
-    return sorted(write_by_code.values(), key=lambda write: write.position)
+    # A call that waits may read a field twice, and so see two writes by one statement.
+    latest_by_code = {write.code: write for write in sorted(writes, key=lambda write: write.position)}
+    return sorted(latest_by_code.values(), key=lambda write: write.position)
 
 
 def changes_state(step: Step) -> bool:
