@@ -33,5 +33,8 @@ RELEASED_TESTS = frozenset({
     # 0.9.0
     "a059db8e721b", "9ab72097a3db", "264d8252e4b8", "6c6376d0f253", "8191e9ba03e9", "42cd7310b586", "0f8b8765202c",
     "3a0e5dc9d0c4", "ba226a3e3608",
+    # 0.10.0
+    "4289692b8e10", "38fa3a688d33", "8ffa6f066e9d", "34d457a6b875", "a70a50a5a065", "bc7cea823fdf", "dc688922ccf2",
+    "5028d0e6f669", "c9607a9c6daa",
 })  # fmt: skip
 """The `code_hash` of each file in tests/labs, under the release that first had it."""
