@@ -208,6 +208,8 @@ def test_every_certain_result_is_true_while_leaders_are_killed(local):
             cluster.stop(leader, graceful=False)
             wait_for_progress()
             cluster.start(leader)
+        # One client can make all that progress alone, while the others pause after a failed attempt.
+        eventually(lambda: "VERSION" in [*results.values()])
     finally:
         is_over = True
         for future in appending:
