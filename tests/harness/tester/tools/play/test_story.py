@@ -143,7 +143,7 @@ FIGURE_7 = ["1114455666", "111445566", "1114", "11144556666", "111445566677", "1
 RAFTS = [each.name for each in load_all(ROOT) if "2D" in each.parts and each.name != "no-op"]
 WARNED = "async-that-blocks", "waits-for-the-heartbeat"
 """Designs that show what is only a warning."""
-WITHOUT_ROLES = "one-thread", "pre-vote", "preferred-leader"
+WITHOUT_ROLES = "one-thread", "pre-vote", "pre-vote-as-a-flag", "preferred-leader"
 """Designs that only record whether they lead. That field is found once there has been a leader."""
 
 
