@@ -16,10 +16,12 @@ import pytest
 from tester.parts import PARTS
 from tester.plugin.last_screen import LastScreen, Opening
 from tester.plugin.watch import WAITING
+from tester.report.failures.report_sections import Sections
+from tests.harness.audit.failures import CATCHES, failure_of
 from tests.harness.conftest import ROOT
 from tests.harness.own_pytest import run_in_process
 from tests.harness.report_reading import code_section, flattened
-from tests.harness.solutions import changed_reference
+from tests.harness.solutions import changed_reference, plant_mutant
 
 TESTS = """
 from tester.parts import part
@@ -156,14 +158,19 @@ def test_another_verdict_on_the_same_rule_is_not_hidden(pytester):
     assert [line for line in lines if line.startswith("  test_")] == ["  test_second: the value is 2"]
 
 
-def block_of(story, rows, monkeypatch, boxes=("the box",), **parts):
-    """Returns the lines of the block about a failure with this diagram, in a terminal of that height."""
+def written_block(opening, rows, monkeypatch):
+    """Returns the lines of the block about a failure, in a terminal of that height."""
     monkeypatch.setenv("LINES", str(rows))
     lines = []
     reporter = SimpleNamespace(write_line=lines.append, write_sep=lambda *args, **looks: None)
-    opening = Opening(boxes, "\n".join(story), story_without_roles="\n".join(story))._replace(**parts)
     LastScreen("test_x", "wrong", "pytest", opening, 80).write(reporter, 4)
     return lines
+
+
+def block_of(story, rows, monkeypatch, boxes=("the box",), **parts):
+    """Returns the lines of the block about a failure with this diagram."""
+    opening = Opening(boxes, "\n".join(story), story_without_roles="\n".join(story))._replace(**parts)
+    return written_block(opening, rows, monkeypatch)
 
 
 EVENTS = [line for number in range(9) for line in (f"\x1b[2m  0.00{number}\x1b[0m   a label", "          goes on")]
@@ -180,8 +187,13 @@ def test_a_low_terminal_keeps_the_headings_and_the_last_whole_events(monkeypatch
 
 
 @pytest.mark.slow
-def test_a_diagram_that_is_cut_does_not_keep_the_roles_from_before_its_first_event():
-    whole, cut = ("\n".join(last_screen(80, rows, "-n0")).partition("start here: ")[2] for rows in (60, 21))
+def test_a_diagram_that_is_cut_does_not_keep_the_roles_from_before_its_first_event(tmp_path, monkeypatch):
+    # This diagram is long, so a few events more or fewer do not decide whether it is cut.
+    mutant = "no-consistency-check"
+    with failure_of(plant_mutant(mutant, tmp_path / "planted"), *CATCHES[mutant]) as failure:
+        opening = Opening.of(Sections(failure.report, colour=False, columns=80), None)
+
+    whole, cut = ("\n".join(written_block(opening, rows, monkeypatch)) for rows in (200, 20))
 
     roles = re.compile(r"(?m)^ {8,}(follower|candidate|leader), term")
     assert ("earlier events" in whole, bool(roles.search(whole))) == (False, True), whole
