@@ -32,6 +32,7 @@ from tester.report.failures.report import Report
 from tester.report.story.listing import listing_of
 from tester.report.timeline import perfetto
 from tests.harness.conftest import ROOT
+from tests.harness.pages import settle
 from tests.harness.solutions import attempt, plant_mutant
 from tests.harness.verdicts import assert_breaks, golden
 
@@ -177,4 +178,5 @@ def test_timelines_show_which_group_has_a_shard(tmp_path, open_in_browser):
     page.locator("html[data-ready]").wait_for()
     page.locator("#show-chart").click()
     page.get_by_role("button", name="Show the details").click()
-    assert "2.1" in page.locator("html[data-ready] #states").inner_text()
+    settle(page)
+    assert "2.1" in page.locator("#states").inner_text()

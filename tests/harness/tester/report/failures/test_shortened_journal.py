@@ -32,6 +32,7 @@ from tester.report.failures.evidence import Evidence
 from tester.report.failures.shortened_journal import shortened
 from tester.report.timeline.html_page import write_page
 from tests.harness.journals import MS, journal_of, sent, written
+from tests.harness.pages import settle
 
 FLOOD = """
 class Server:
@@ -190,5 +191,6 @@ def test_the_page_shows_where_events_are_left_out(open_in_browser, tmp_path):
     write_page(trace, tmp_path / "page.html", title="a run", facts={"note": trace.what_is_left_out})
     page = open_in_browser(tmp_path / "page.html", "#t=2")
     page.locator("html[data-ready]").wait_for()
+    settle(page)
     assert "the run is long: " in page.inner_text("dl")
     assert re.fullmatch(r"⚠ [\d,]+ events from 0\.\d+ s to 3\.\d+ s are left out", page.inner_text("#network"))

@@ -12,6 +12,7 @@ from tester.report.failures.short_report import short_report
 from tester.report.timeline.pictures.choice import picture_of
 from tester.report.timeline.pictures.picture import Picture
 from tests.harness.audit.failures import CATCHES, failed_run, failure_of, sample
+from tests.harness.pages import settle
 from tests.harness.solutions import plant_mutant
 from tests.harness.verdicts import golden
 
@@ -66,4 +67,5 @@ def test_the_first_view_on_a_laptop_has_the_story_and_the_whole_picture(mutant, 
     page.locator("html[data-ready]").wait_for()
     page.locator("#show-chart").click()
     page.get_by_role("button", name="Show the details").click()
+    settle(page)
     assert (picture.is_visible(), page.locator("#events").is_visible()) == (False, True)
