@@ -51,7 +51,7 @@ COMMITS = {
     "0.7.0": "57f65c5f208a6e6fdb813bb769ff10f688d00190",
     "0.8.0": "60d783c1c9c2e0fe73876821fe91276e24506ab5",
     "0.9.0": "6817f8d5146b232cbca6210288388ccf22db964f",
-    "0.10.0": "90a8cc21e631ec86e29e2403677f6d4ef83f5c98",
+    "0.10.0": "49003ed101bc1246911073aeb13e3df58bb74460",
 }
 """The commit of each release, the earliest first. The second release had the version number of the first."""
 
