@@ -42,7 +42,7 @@ author = "the raftlab authors"
 copyright = "the raftlab authors"
 release = tomllib.loads((DOCS.parent / "pyproject.toml").read_text(encoding="utf-8"))["project"]["version"]
 
-extensions = ["myst_parser", "sphinx.ext.autodoc", "sphinx.ext.napoleon", "listed_names"]
+extensions = ["myst_parser", "sphinx.ext.autodoc", "sphinx.ext.napoleon"]
 exclude_patterns = ["_build", "examples"]
 suppress_warnings = ["myst.header"]  # sections of the gallery's pages do not begin at the first level
 
@@ -68,7 +68,7 @@ nitpick_ignore_regex = [
     (r"py:class", r"labrpc\.[a-z_]+\..*|Coordinator|Recorder|StepMachines|True|False"),
     (
         r"py:class",
-        r"tester\.(clusters\.(clerks|examining|own)|report)\..*|Clue|MessageCut|Printed|RunTrace|Model|Operation",
+        r"tester\.(clusters\.(clerks|examining|own)|report)\..*|MessageCut|Printed|Model|Operation",
     ),
     (r"py:class", r"txnkv\.(rpc\..*|clerk\.Result)"),
 ]

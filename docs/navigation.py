@@ -29,7 +29,7 @@ _BELOW = {
     "teaching/answers/index": "teaching/answers/[1-9]* teaching/answers/scenarios teaching/answers/check-off",
     "simulator/index": "simulator/own-cluster simulator/simulated-hosts simulator/grpc guides/porcupine journal",
     "service/index": "service/clients service/operations service/metrics service/scenarios service/design",
-    "about/quality": "about/speed about/other-labs crosswalk about/architecture about/public changelog reference/*",
+    "about/quality": "about/speed about/other-labs crosswalk about/architecture changelog reference/*",
 }
 """A page that students receive is listed here if it is mainly for other readers. A site that lacks the section of
 those readers has the page in the students' menu."""

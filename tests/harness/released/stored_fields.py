@@ -1,4 +1,4 @@
-"""Lists the names that stand in stored files, as lines of public.txt.
+"""Lists the names that stand in stored files, as lines of stored_fields.txt.
 
 Most readers skip a field that they do not know, and give a missing one its default. So a file still opens after a field
 was renamed, but without that field's value. A sample shows this only for the fields that it happens to have.
@@ -32,8 +32,6 @@ from tester.report.failures.folder import Failure
 from tester.report.timeline.page_cause import PageCause
 from tester.tools.shrink import shrunk_run_file
 
-__all__ = ["field_lines", "names_in"]
-
 _STORED_TYPES = {
     "cause.json": PageCause,
     "failure.json": Failure,
@@ -62,9 +60,9 @@ _STORED_TYPES = {
 
 def field_lines() -> Iterator[str]:
     for file, kind in _STORED_TYPES.items():
-        yield from (f"field {file} {name}" for name in names_in(kind))
-    yield from (f"field course.toml instructor.{key}" for key in instructor_table.KEYS)
-    yield from (f"field course.toml part.{key}" for key in course_parts.KEYS)
+        yield from (f"{file} {name}" for name in names_in(kind))
+    yield from (f"course.toml instructor.{key}" for key in instructor_table.KEYS)
+    yield from (f"course.toml part.{key}" for key in course_parts.KEYS)
 
 
 def names_in(kind: object) -> set[str]:
