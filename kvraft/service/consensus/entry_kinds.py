@@ -1,6 +1,6 @@
 """Administrative log entries, which hold a membership or a part of a backup.
 
-They require format 2 of the data directory. A command with client operations is a MessagePack array. An administrative
+A command with client operations is a MessagePack array. An administrative
 command begins with a byte that MessagePack never uses.
 """
 

@@ -117,11 +117,7 @@ class Save:
             self.callbacks.append(callback)
 
 
-def _encode(changes: list[Change]) -> bytes:
-    """Encodes `changes` as a log record. An absent membership is left out, so that the record stays in format 1."""
-    return msgspec.msgpack.encode([change if change.membership else change[:-1] for change in changes])
-
-
+_encode = msgspec.msgpack.encode
 _decode = msgspec.msgpack.Decoder(list[Change]).decode
 
 

@@ -65,6 +65,7 @@ class Peers(Listener):
         for_clients = [("client-listen", client_listen)] if client_listen and client_listen.isascii() else []
         try:
             with self.streams.one(), self._streams_of[peer, _metadata(context, "run")].one():
+                # A caller that finds no "format" expects a refusal.
                 await greet(context, ("format", str(FORMAT)), *self.node.seen.metadata, *for_clients)
                 while (frame := await context.read()) is not grpc.aio.EOF:
                     try:

@@ -96,11 +96,8 @@ class Seen:
         self.save()
 
     def knows_otherwise(self, peer: int, directory: str | None) -> bool:
-        """Whether `peer` is known to have had a data directory with an id other than `directory`.
-
-        `directory` is None if the peer runs an old version that sends no id. The result is then False.
-        """
-        return directory is not None and self.record.founders.get(peer, directory) != directory
+        """Whether `peer` is known to have had a data directory with an id other than `directory`."""
+        return self.record.founders.get(peer, directory) != directory
 
     def meet(self, peer: int, directory: str | None) -> bool:
         """Records the directory of a founding member when it is first met. Returns whether `save` must be called.

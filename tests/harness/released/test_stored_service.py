@@ -48,20 +48,19 @@ def addresses_of(release: str) -> list[str]:
     [("store", "local", "v257", 6), ("snap", "kvraft", "v1457" * 5, 30)],
     ids=["log", "snapshot"],
 )
-def test_the_service_opens_its_data_and_migrates_it_when_a_node_is_replaced(tmp_path, data, name, value, version):
+def test_the_service_opens_its_data_migrates_it_and_replaces_a_node(tmp_path, data, name, value, version):
     folder = unpack("0.1.0", tmp_path / "stored") / data
     identity = folder / "node-0" / "identity.json"
-    stored_identity = identity.read_bytes()
+    stored_identity = json.loads(identity.read_bytes())
     cluster = LocalCluster(tmp_path, places={number: folder / f"node-{number}" for number in range(3)}, cluster=name)
     try:
         with cluster.client(timeout=60) as client:
             assert client.get("k7")[:2] == (value, version)
-            assert identity.read_bytes() == stored_identity
+            assert json.loads(identity.read_bytes()) == {**stored_identity, "format": 2}
             cluster.stop(2)
             client.change_members(remove=2, add=cluster.peers[2])
             cluster.join(3)
             eventually(lambda: all(member.is_voter for member in client.change_members()))
-            assert '"format": 2' in identity.read_text()
             cluster.stop(1)
             cluster.stop(0)
             cluster.start(0)

@@ -452,6 +452,7 @@ def test_a_stranger_on_the_nodes_service_is_refused(local):
     assert "not of None" in detail
     peer = str(cluster.followers()[0])
     who = (("cluster", "kvraft"), ("nodes", "3"), ("election", "0.4-0.8"), ("from", peer), ("to", str(leader)))
+    who += (("directory", cluster.node(int(peer)).seen.record.directory),)
     for wrong, text in (
         ({"to": peer}, "the caller's list of peers differs"),
         ({"from": "7"}, "node '7' is no peer of node"),
