@@ -140,10 +140,10 @@ def write_autograder(
     `tree` is the folder with the students' copy of the lab, as `tester release` wrote it.
 
     Raises:
-        UsageError: `tree` is not a copy of the lab or is too old, a part does not exist, or a different autograder.py
-            exists and `force` is False.
+        UsageError: `tree` is not a lab, a part does not exist, or a different autograder.py exists and `force` is
+            False.
     """
-    options = github.check_options(tree, parts, runs, needs="classroom50_result.py")
+    options = github.check_options(tree, parts, runs)
     return github.write_new(
         out / "autograder.py", _AUTOGRADER.format(options=json.dumps(options), minutes=minutes), force
     )

@@ -57,8 +57,7 @@ def test_help_groups_the_commands_by_user_and_gives_each_one_line(monkeypatch):
 
     assert [users for users, _ in panels] == ["students", "students", "instructors", "maintainers"]
     listed = [row.split()[1] for _, rows in panels for row in rows.splitlines()]
-    assert listed == [each.name for each in app.registered_commands if each.name != "classroom"]
-    assert CliRunner().invoke(app, ["classroom", "--help"]).exit_code == 0
+    assert listed == [each.name for each in app.registered_commands]
 
 
 def test_the_table_lists_each_command_as_its_module_describes_it():

@@ -1,6 +1,5 @@
 """Grading on GitHub: what the commands write is run in a students' tree, and read as each service reads it."""
 
-import base64
 import json
 import os
 import re
@@ -21,7 +20,7 @@ from tester.cli import app
 from tester.course.check.github_report import GitHubReport
 from tester.course.runs.progress import GradingProgress
 from tester.course.runs.scores import score_submission
-from tester.instructor.platforms.github import PLAIN_WORKFLOW, WORKFLOW
+from tester.course.update.changes import WORKFLOW
 from tests.harness.solutions import plant_mutant
 from tests.harness.tester.course.made_up import FAILED, PASSED, a_rule, outcomes, submission
 from tests.harness.tester.instructor.echo_course import echo_course
@@ -60,10 +59,8 @@ def outputs(step):
 def test_a_push_gets_its_points(step):
     tree = students_tree(step / "lab")
     shutil.copytree(plant_mutant("double-vote", step / "work") / "raft", tree / "raft", dirs_exist_ok=True)
-    for name in ("github", "classroom"):
-        command(name, tree, "--parts", "2A", "--runs", 1)
-    *_, grade, show = yaml.safe_load((tree / PLAIN_WORKFLOW).read_text())["jobs"]["grade"]["steps"]
-    *_, same, report = yaml.safe_load((tree / WORKFLOW).read_text())["jobs"]["run-autograding-tests"]["steps"]
+    command("github", tree, "--parts", "2A", "--runs", 1)
+    *_, grade, show = yaml.safe_load((tree / WORKFLOW).read_text())["jobs"]["grade"]["steps"]
     (step / "gh").write_text('#!/bin/sh\nprintf "%s\\n" "$@"')
     (step / "gh").chmod(0o755)
     path = os.pathsep.join([str(step), str(Path(sys.executable).parent), os.environ["PATH"]])
@@ -78,11 +75,8 @@ def test_a_push_gets_its_points(step):
 
     printed, status = run(grade), run(show).splitlines()
 
-    assert same == grade
-    result = json.loads(base64.b64decode(variables(report["env"])[f"{report['with']['runners'].upper()}_RESULTS"]))
-    points = sum(test["score"] for test in result["tests"])
-    assert result["status"] == "fail"
-    assert 0 < points < result["max_score"] == 60
+    points = float(outputs(step)["summary"].split()[0])
+    assert 0 < points < 60
     assert f"{points:g} of 60 points" in printed
     assert {"state=failure", f"description={points:g} of 60 points"} < set(status)
     assert (step / "summary").read_text().startswith(f"## {points:g} of 60 points\n")
@@ -136,41 +130,33 @@ def test_classroom50s_result_has_whole_points(classroom50, statuses, score, stat
     assert (classroom50 / "release-body.md").read_text().startswith(f"## {summary}\n")
 
 
-@pytest.mark.smoke("tester new", "tester github", "tester classroom")
+@pytest.mark.smoke("tester new", "tester github")
 def test_a_new_lab_gets_a_workflow_which_only_force_replaces(tmp_path):
     tree = tmp_path / "lab"
     assert "is your lab" in command("new", tree).output
-    assert "retired" in command("classroom", tree, "--parts", "2A", "--runs", 1).stderr
+    command("github", tree, "--parts", "2A", "--runs", 1)
     assert "--parts 2A --runs 1 " in (tree / WORKFLOW).read_text()
     with pytest.raises(UsageError, match="replace it with --force"):
-        command("classroom", tree, "--parts", "2B")
-    command("classroom", tree, "--parts", "2B", "--force")
+        command("github", tree, "--parts", "2B")
+    command("github", tree, "--parts", "2B", "--force")
     assert "--parts 2B " in (tree / WORKFLOW).read_text()
     assert "--runs" not in (tree / WORKFLOW).read_text(), "a new lab's workflow follows the course"
-    assert f"{tree / WORKFLOW} also grades each push" in command("github", tree).stderr
 
 
-def test_a_tree_that_is_too_old_for_a_workflow_is_refused(tmp_path):
-    tree = students_tree(tmp_path / "lab")
-    (tree / "tester" / "course" / "check" / "classroom50_result.py").unlink()
-    with pytest.raises(UsageError, match="run `tester update"):
-        command("classroom50", tree, "--out", tmp_path)
-
-
-def test_a_verdict_stays_text_and_the_results_fit_into_a_variable(step):
+def test_a_verdict_stays_text_and_is_shortened(step):
     rules = [a_rule("2A", f"test_{number}", runs=1) for number in range(100)]
     known = [each for rule in rules for each in outcomes("d", rule, [FAILED], "a|b <img> [x](y)\n# z" + "§" * 2000)]
 
     GitHubReport().write(score_submission(submission("ann"), rules, known))
 
     assert r"| a\|b \<img\> \[x\](y)\\n\# z" in (step / "summary").read_text()
-    assert (step / "output").stat().st_size < 128 << 10
+    assert (step / "summary").stat().st_size < 128 << 10
 
 
 def test_other_places_are_refused(tmp_path, monkeypatch):
     monkeypatch.delenv("GITHUB_OUTPUT", raising=False)
     with golden_error():
-        command("classroom", tmp_path)
+        command("github", tmp_path)
     with pytest.raises(UsageError, match="--github works only in GitHub Actions"):
         command("check", tmp_path, "--github")
 
