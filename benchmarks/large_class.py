@@ -14,7 +14,8 @@ from tempfile import TemporaryDirectory
 from unittest import mock
 
 from tester.instructor import grade
-from tester.instructor.term.facts import Facts, open_grading, stored_course
+from tester.instructor.term.facts import Facts, stored_course
+from tester.instructor.term.migrate import open_grading
 from tester.instructor.term.points import Points, derive
 from tester.parts import PARTS
 from tests.harness.tester.instructor.term.course_systems import Assignment, Canvas, Person, Sent, table, time_of

@@ -49,7 +49,7 @@ from tester.instructor.results.results_folder import edited, keep_copy
 from tester.instructor.results.unrun_work import unrun_causes, unrun_lines
 from tester.instructor.results.upload import Upload
 from tester.instructor.results.written_grades import is_written_file, record_file
-from tester.instructor.term.facts import open_grading
+from tester.instructor.term.migrate import open_grading
 from tester.instructor.term.teams import best_reading
 
 __all__ = ["Filled", "fill", "register"]

@@ -19,10 +19,11 @@ from tester.instructor.lists.spreadsheet import SheetRow
 from tester.instructor.results.class_table import grade_cells
 from tester.instructor.results.write_results import write, write_roster
 from tester.instructor.term.changed_tests import outdated_results
-from tester.instructor.term.changes import changes, days_that_stay, recall_shown
+from tester.instructor.term.changes import changes, days_that_stay
 from tester.instructor.term.exceptions_list import apply_exceptions
 from tester.instructor.term.facts import Facts, stored_course
 from tester.instructor.term.matching import Matcher
+from tester.instructor.term.migrate import recall_shown
 from tester.instructor.term.points import Points, derive, missing_students
 from tester.instructor.term.renaming import apply_names
 from tester.instructor.term.roster import Student, Team

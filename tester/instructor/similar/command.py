@@ -14,7 +14,7 @@ from tester.instructor.course_defaults import with_course_defaults
 from tester.instructor.instructor_table import is_set
 from tester.instructor.similar import similar_export
 from tester.instructor.similar.similar_code import LEAST, comparisons, pairs_in
-from tester.instructor.term.facts import open_grading
+from tester.instructor.term.migrate import open_grading
 
 __all__ = ["register"]
 

@@ -6,46 +6,20 @@ Each message names the student, the old and the new points, and the cause. The p
 
 from __future__ import annotations
 
-import contextlib
-import json
 from collections.abc import Collection
-from decimal import Decimal
 
 from tester.base.text import some
 from tester.course.rules.course_rules import Course
 from tester.course.rules.days_late import shown_days
-from tester.course.runs.grades_database import Store
 from tester.course.runs.scores import PartScore, shown
 from tester.course.submission.submission import Submission
 from tester.instructor.lists.safe_text import plain
-from tester.instructor.term.facts import Facts, Shown, stored_course
-from tester.instructor.term.points import Points, derive
+from tester.instructor.term.facts import Facts, Shown
+from tester.instructor.term.points import Points
 
-__all__ = ["changes", "days_that_stay", "recall_shown"]
+__all__ = ["changes", "days_that_stay"]
 
 _DEDUCTION = "late deduction"
-
-
-def recall_shown(facts: Facts, store: Store) -> list[str]:
-    """Computes `facts.shown` if the database is in the older format 2, which did not store it.
-
-    Returns a warning for each student whose total now differs from the total that the older release wrote to
-    class.json.
-    """
-    if store.fact("shown") or not facts.work:
-        return []
-    points, warnings = derive(facts, stored_course(store), store.outcomes), []
-    changes(facts, points, ())
-    with contextlib.suppress(OSError, ValueError, LookupError, TypeError, ArithmeticError):  # it may be gone, or edited
-        written = json.loads((store.path.parent / "class.json").read_bytes())["submissions"]
-        for score in points.scores.values():
-            if score.is_final and (old := Decimal(str(written[score.name]["score"]))) != score.total:
-                warnings.append(
-                    f"{plain(score.original)}: the total is now {shown(score.total)} points, but class.json had "
-                    f"{shown(old)}; this version of raftlab corrects how rounding, penalties and slip days are "
-                    "computed (see the changelog)"
-                )
-    return warnings
 
 
 def changes(facts: Facts, points: Points, graded: Collection[str]) -> list[str]:

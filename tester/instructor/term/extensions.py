@@ -10,12 +10,13 @@ from rich.console import Console
 from tester.course.rules.course_rules import Course
 from tester.course.rules.days_late import time_after
 from tester.course.runs.allowances import Allowance
-from tester.course.runs.grades_database import FILE, Store
+from tester.course.runs.grades_database import FILE
 from tester.instructor.course_defaults import saved_list
 from tester.instructor.instructor_table import InstructorTable, path_in
 from tester.instructor.intake.late_list import read_late_lists
 from tester.instructor.term.exceptions_list import exceptions_beside, extensions_in
 from tester.instructor.term.facts import Facts
+from tester.instructor.term.migrate import open_store
 
 __all__ = ["extended_deadlines"]
 
@@ -39,7 +40,7 @@ def _in_exceptions(course: Path, rules: Course, part: str) -> list[Allowance]:
     results = path_in(course, "results")
     if results is None or not (results / FILE).exists():
         return []
-    with Store(results) as store:  # without the file, the exceptions that were last read still apply
+    with open_store(results) as store:  # without the file, the exceptions that were last read still apply
         return [by_part[part] for by_part in Facts.load(store).exceptions.values() if part in by_part]
 
 

@@ -3,29 +3,24 @@
 from __future__ import annotations
 
 import json
-from collections import Counter
 from collections.abc import Iterable
 from dataclasses import dataclass, field, replace
 from decimal import Decimal
-from pathlib import Path
 
 import msgspec
 
 from labrpc.errors import UsageError
 from tester.base.garbage_collection import collection_paused
-from tester.course.rules.arrival import Arrival
 from tester.course.rules.course_rules import Course
 from tester.course.runs.allowances import Allowance
-from tester.course.runs.grades_database import FILE, Store
+from tester.course.runs.grades_database import Store
 from tester.course.runs.scores import Scale
 from tester.course.submission.submission import Refusal, Submission
-from tester.instructor.intake.identity import Identity, identity_of, owner_of
-from tester.instructor.intake.one_for_each_student import Taken
+from tester.instructor.intake.identity import Identity
 from tester.instructor.lists.safe_text import plain
-from tester.instructor.platforms.owner import Owner
-from tester.instructor.term.roster import Roster, Student, Team
+from tester.instructor.term.roster import Roster, Student
 
-__all__ = ["SECOND", "Exceptions", "Facts", "Shown", "Work", "open_grading", "stored_course"]
+__all__ = ["SECOND", "Exceptions", "Facts", "Shown", "Work", "stored_course"]
 
 Work = Submission | Refusal
 Exceptions = dict[str, dict[str, Allowance]]
@@ -86,8 +81,6 @@ class Facts:
         )
         for work in store.handed_in():
             facts.put(work.name, work, work.parts)
-        if unknown := [key for key in facts.work if key not in facts.roster.students and SECOND not in key]:
-            facts._build_old_roster(unknown, json.loads(store.fact("ids", "{}")), stored_course(store))
         return facts
 
     def save(self, store: Store) -> None:
@@ -182,47 +175,6 @@ class Facts:
                     for key in team.members:
                         found.setdefault(key, {}).setdefault(part, work)
         return {key: works for key, works in found.items() if works}
-
-    def _build_old_roster(self, keys: Iterable[str], ids: dict[str, list[str]], course: Course) -> None:
-        """Builds the roster for a database in the older format 2, which had none.
-
-        Each of the stored `keys` becomes one student, so nobody's points change.
-        """
-        holders = Counter((part, work.handed_in) for works in self.work.values() for part, work in works.items())
-        teams: dict[tuple[str, str], Team] = {}
-        self.dates = {part: [due.timestamp()] for part, due in course.due.items()}
-        for key in keys:
-            for part, work in self.work[key].items():
-                name, file = work.original or key, work.handed_in
-                student = self.roster.students.setdefault(key, Student(key, name, [name], old_title=name))
-                if not file and owner_of(name).system:  # version 0.1 kept a course system's numbers in names
-                    name, file = owner_of(name).student, name
-                    self.work[key][part] = work = replace(work, original=name, handed_in=file)
-                if isinstance(work, Submission):
-                    self.work[key][part] = replace(work, arrival=Arrival(due_then=course.due_at(part)))
-                owner = owner_of(file)
-                if file and holders[part, file] > 1 and owner.system != "Gradescope":  # a copy for each member
-                    teams.setdefault((part, file), Team(owner.student, is_shared=True)).members.append(key)
-                    continue
-                is_renamed = owner.system in ("Moodle", "Canvas") and owner.student != name
-                student.is_named |= is_renamed
-                owner = Owner(name, owner.system, owner.number, also=tuple(ids.get(key, ())))
-                student.learn(identity_of(Taken(work, handed_in=file, owners=(owner,))), [part])
-        for (part, _), team in teams.items():
-            self.roster.teams.setdefault(part, []).append(team)
-
-
-def open_grading(folder: Path) -> Store:
-    """Opens the database of the grading in `folder`. Raises `UsageError` if there is none."""
-    if (folder / FILE).exists():
-        store = Store(folder)
-        if stored_course(store).parts:  # a grading that ended with an error leaves an empty file
-            return store
-        store.close()
-    raise UsageError(
-        f"{folder} has no results of `tester grade`; grade first, or name the folder that you gave to `tester grade "
-        "--out`"
-    )
 
 
 def stored_course(store: Store) -> Course:

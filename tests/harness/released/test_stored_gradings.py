@@ -26,6 +26,7 @@ from tester.instructor.results.results_folder import is_edited
 from tester.instructor.results.written_grades import Cell, Held, WrittenGrades, is_written_file
 from tester.instructor.term.changed_tests import outdated_results
 from tester.instructor.term.facts import Facts, stored_course
+from tester.instructor.term.migrate import open_store
 from tester.instructor.term.todays_rules import _POLICIES, CourseFile, _stamps
 from tests.harness.own_pytest import run_tester
 from tests.harness.released.releases import assert_contains, hand_ins_of, rows_of, unpack
@@ -92,7 +93,7 @@ def test_the_facts_of_a_grading_are_read_field_by_field(enter, course):
     grades = enter(course)
     # The facts about uploads have their own tests below.
     stored = dict(rows_of(grades, "SELECT name, value FROM facts WHERE name != 'tests' AND name NOT LIKE 'written %'"))
-    with Store(grades) as store:
+    with open_store(grades) as store:
         read = {**vars(Facts.load(store)), "course": stored_course(store).as_json()}
         read["course file"] = CourseFile.load(store)
         read["course stamps"] = {part: list(stamp) for part, stamp in _stamps(store).items()}
@@ -111,7 +112,7 @@ def test_every_stored_fact_is_asked_for_by_its_name(enter, course):
     """A fact that is empty in the samples has the same value whether it is read or not."""
     grades = enter(course)
     stored = {name for (name,) in rows_of(grades, "SELECT name FROM facts")}
-    with mock.patch.object(Store, "fact", autospec=True, side_effect=Store.fact) as fact, Store(grades) as store:
+    with mock.patch.object(Store, "fact", autospec=True, side_effect=Store.fact) as fact, open_store(grades) as store:
         Facts.load(store)
         CourseFile.load(store)
         stored_course(store)
@@ -125,7 +126,7 @@ def test_the_facts_of_uploads_are_read_field_by_field(tmp_path):
     """The sample has the two facts that 0.6.0 added to format 3, from a term on Moodle 5.1.3."""
     stored = json.loads(Path(__file__).with_name("facts-of-uploads.json").read_bytes())
     work = Submission("ann", min(stored["tests"]["7A"]), {})
-    with Store(tmp_path) as store:
+    with open_store(tmp_path) as store:
         for name, value in stored.items():
             store.set_fact(name, json.dumps(value))
         written = WrittenGrades(store, "7B Grade", ())
@@ -137,7 +138,7 @@ def test_the_facts_of_uploads_are_read_field_by_field(tmp_path):
 
 
 def test_the_slip_days_of_a_grading_are_read(enter):
-    with Store(enter("0.2.0/course")) as store:
+    with open_store(enter("0.2.0/course")) as store:
         store.set_fact("course", store.fact("course").replace('"slip_days": null', '"slip_days": 2'))
         assert stored_course(store).slip_days == 2
 
@@ -146,7 +147,7 @@ def test_the_slip_days_of_a_grading_are_read(enter):
 def test_the_submissions_of_a_grading_are_read_field_by_field(enter, course):
     grades = enter(course)
     rows = rows_of(grades, "SELECT * FROM submissions JOIN trees USING (digest) ORDER BY name")
-    with Store(grades) as store:
+    with open_store(grades) as store:
         submissions = store.submissions()
     assert [submission.name for submission in submissions] == list(POINTS[course])
     for submission, row in zip(submissions, map(dict, rows), strict=True):
@@ -162,7 +163,7 @@ def test_the_outcomes_of_a_grading_are_read_field_by_field(enter, course):
     grades = enter(course)
     rows = rows_of(grades, f"SELECT outcomes.* FROM outcomes {PLANNED} ORDER BY digest, test, run")
     reports = {zlib.decompress(data) for (data,) in rows_of(grades, f"SELECT data FROM artefacts {PLANNED}")}
-    with Store(grades) as store:
+    with open_store(grades) as store:
         outcomes = [outcome for digest in {row["digest"] for row in rows} for outcome in store.outcomes(digest)]
         assert {data for outcome in outcomes for data in store.artefacts(outcome.job).values()} == reports
         assert (store.count(), store.missing()) == (len(rows), [])
@@ -207,7 +208,7 @@ def test_a_term_gives_its_points_and_its_stored_times_meet_a_moved_due_date(ente
 
 @pytest.mark.slow
 def test_a_term_on_moodle_keeps_its_draft_and_gives_the_same_upload(enter):
-    with Store(enter("0.5.0/term")) as store:
+    with open_store(enter("0.5.0/term")) as store:
         assert [submission.arrival.is_draft for submission in store.submissions()] == [False, True]
     Path("2A/upload.csv").rename("stored.csv")
     succeed("gradebook --parts 2A")
@@ -227,8 +228,8 @@ def test_a_term_remembers_its_upload_and_does_not_undo_a_grade_that_was_edited_s
 
 @pytest.mark.parametrize(("version", "warnings"), [("cb2869c80dc62e1f1ce2d5afb073eb85", 0), ("another", 1)])
 def test_a_term_remembers_the_version_of_its_tests(enter, monkeypatch, version, warnings):
-    monkeypatch.setattr("tester.instructor.term.changed_tests.file_of_tests", lambda path: version)
-    with Store(enter("0.6.0/term")) as store:
+    monkeypatch.setattr("tester.instructor.term.changed_tests._version", lambda part: [version])
+    with open_store(enter("0.6.0/term")) as store:
         scores = [SubmissionScore((PartScore("2A", (), work, LateRule()),)) for work in store.submissions()]
         assert len(outdated_results(store, ["2A"], scores)) == warnings
 
@@ -274,12 +275,12 @@ def test_a_term_recognises_its_secret(enter, secret, is_warned):
 
 @pytest.mark.parametrize(("course", "runs"), [("0.7.0/term", 20), ("0.8.0/term", 4)])
 def test_a_term_keeps_the_default_runs_with_which_it_began(enter, course, runs):
-    with Store(enter(course)) as store:
+    with open_store(enter(course)) as store:
         assert stored_course(store).default_runs == runs
 
 
 def test_a_term_tells_its_upload_from_an_export(enter):
-    with Store(enter("0.7.0/term")) as store:
+    with open_store(enter("0.7.0/term")) as store:
         assert is_written_file(store, Path("2A/upload.csv").read_bytes())
         assert not is_written_file(store, Path("2A/worksheet.csv").read_bytes())
 
@@ -289,7 +290,7 @@ def test_a_term_remembers_the_content_of_its_tests(enter, monkeypatch, added, wa
     grades, tests = enter("0.7.0/term"), Path("../lab/tests/labs/test_2a_election.py").resolve()
     tests.write_bytes(tests.read_bytes() + added.encode())
     monkeypatch.setattr("tester.instructor.term.changed_tests._test_files", lambda part: {tests})
-    with Store(grades) as store:
+    with open_store(grades) as store:
         scores = [SubmissionScore((PartScore("2A", (), work, LateRule()),)) for work in store.submissions()]
         assert len(outdated_results(store, ["2A"], scores)) == warnings
 
@@ -340,7 +341,7 @@ def test_the_lists_of_teams_lateness_and_exceptions_give_the_same_points_in_a_ne
     succeed(f"grade hand-ins --course course.toml --seeds seeds {lists} --out grades", *ONE_WORKER)
 
     assert gradebook(*WITH_LISTS) == {**WITH_LISTS, "bob": "65"}
-    with Store(grades) as store:
+    with open_store(grades) as store:
         assert Facts.load(store).exceptions["bob"]["2A"].reasons == ("the handout was unclear",)
 
 

@@ -13,7 +13,6 @@ from pathlib import Path
 
 import pytest
 
-from labrpc.base.code_rules import STARTS
 from labrpc.base.verdict import ASSERTION
 from labrpc.errors import UsageError
 from tester.course.rules.course_rules import course_from
@@ -22,6 +21,7 @@ from tester.course.runs.jobs_and_outcomes import Job, Outcome, Status
 from tester.course.submission.submission import Refusal, Submission
 from tester.course.submission.submission_names import safe_name
 from tester.instructor.term.facts import Facts
+from tester.instructor.term.migrate import open_store
 from tests.harness.conftest import ROOT
 from tests.harness.tester.instructor.intake.test_lists import hand_ins
 from tests.harness.tester.instructor.recorded import recorded
@@ -252,56 +252,10 @@ def test_a_student_keeps_earlier_results_under_a_new_name(tmp_path):
     (tmp_path / "names.csv").write_text(f"name,student\n{file},Bo Li maths\n")
     with Store(tmp_path) as store:
         store.begin([Submission(safe_name(file), "d", {}, original=file)], [], parts=["2A"], suite="s", seeds="x")
+    with open_store(tmp_path) as store:
         facts = Facts.load(store)
     for part, names in (("2B", None), ("2C", tmp_path / "names.csv")):
         recorded(course_from({}, "", [part]), hand_ins([file]), facts, names_file=names)
     assert {facts.roster.titles()[key]: [*its] for key, its in facts.work.items()} == {
         "Bo Li maths": ["2A", "2B", "2C"]
     }
-
-
-def as_format_2(folder, *columns):
-    with contextlib.closing(sqlite3.connect(folder / FILE, isolation_level=None)) as database:
-        for table, column in (("submissions", "arrival"), ("outcomes", "warnings"), *columns):
-            database.execute(f"ALTER TABLE {table} DROP COLUMN {column}")
-        database.execute("UPDATE facts SET value = '2' WHERE name = 'format'")
-
-
-def contents(file):
-    with contextlib.closing(sqlite3.connect(file)) as database:
-        return list(database.iterdump())
-
-
-def test_a_migration_is_whole_or_not_at_all_and_leaves_a_copy(tmp_path, monkeypatch):
-    with Store(tmp_path) as store:
-        begin(store)
-        stored = store.submissions()
-    as_format_2(tmp_path, ("submissions", "handed_in"))
-    before = contents(tmp_path / FILE)
-    with monkeypatch.context() as patch:
-        patch.setattr(Store, "set_fact", lambda *_: sys.exit())  # its last step
-        with pytest.raises(SystemExit):
-            Store(tmp_path)
-    assert contents(tmp_path / FILE) == before
-    with Store(tmp_path) as store:
-        assert store.submissions() == stored
-        store.begin([Submission("ann", "d", {}, handed_in="x")], [], parts=["2A"], suite="s1", seeds="public 100")
-        assert store.submissions()[0].handed_in == "x"
-    Store(tmp_path).close()
-    assert contents(tmp_path / "grades-2.sqlite") == before
-
-
-def test_outcomes_that_have_only_a_text_keep_their_rule_beside_new_ones(tmp_path):
-    text = "server 0: it did not start: SyntaxError: invalid syntax"
-    with Store(tmp_path) as store:
-        begin(store)
-        store.add(Outcome(PLAN[0], Status.PASSED))
-        store.add(Outcome(PLAN[1], Status.FAILED, verdict=ASSERTION.broken(text)))
-    as_format_2(tmp_path, ("outcomes", "details"))
-
-    with Store(tmp_path) as store:
-        store.add(failed(PLAN[2]))
-        passed, old, new = (outcome.verdict for outcome in store.outcomes(ANN.digest))
-
-    assert (passed, new) == (None, NO_LEADER)
-    assert (old.rule, old.facts["is_import_error"], old.text) == (STARTS.name, True, text)

@@ -16,18 +16,18 @@ from typer.testing import CliRunner
 from labrpc.errors import UsageError
 from tester.cli import app
 from tester.course.runs.allowances import Allowance
-from tester.course.runs.grades_database import Store
 from tester.instructor.results.gradebook import Filled, fill
 from tester.instructor.results.student_page import failure_folder
 from tester.instructor.results.write_results import write
 from tester.instructor.term.facts import Facts
+from tester.instructor.term.migrate import open_store
 from tests.harness.tester.instructor.results.test_gradebook import CANVAS, COURSE, graded, read
 from tests.harness.verdicts import golden
 
 
 def prepared(folder: Path, book: str, files: Mapping[str, str]) -> Path:
     (folder / "book.csv").write_text(book)
-    with Store(graded(folder / "g", files)) as store:
+    with open_store(graded(folder / "g", files)) as store:
         write(store, COURSE, folder / "g")
     return folder / "g"
 
@@ -61,7 +61,7 @@ def as_moodle_reads(found: Filled, folder: Path) -> dict[str, str]:
 def test_the_command_packs_the_report_and_its_failures_but_nothing_else(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     folder = prepared(tmp_path, worksheet("Participant 7,Ann,,-,"), {"Ann": ""}) / "submissions" / "s0"
-    with Store(tmp_path / "g") as store:
+    with open_store(tmp_path / "g") as store:
         failure = next(outcome for outcome in store.outcomes("d0") if outcome.verdict)
         store.add(structs.replace(failure, artefacts={"timeline.html": b"text"}))
     for name in ("my-notes.txt", tmp_path / "back.zip"):
@@ -144,7 +144,7 @@ def test_the_summary_adds_up_to_the_grade_and_replaces_only_an_earlier_summary(t
         "Participant 7,Ann,,-,<p>Good &amp; clear</p>", "Participant 8,Bob,,-,Hi [Points: 2A 1 of 30.] Bye"
     )
     grades = prepared(tmp_path, book, {"Ann": "", "Bob": ""})
-    with Store(grades) as store:
+    with open_store(grades) as store:
         facts = Facts.load(store)
         facts.exceptions = {"s1": {"2A": Allowance(adjustment=Decimal(2), reasons=("<b>",))}}
         facts.save(store)

@@ -31,6 +31,7 @@ from tester.instructor.similar.similar_code import (
     similar_line,
 )
 from tester.instructor.similar.similar_export import export
+from tester.instructor.term.migrate import open_store
 from tests.harness.conftest import ROOT
 from tests.harness.tester.course.made_up import a_rule
 
@@ -61,7 +62,9 @@ def stored(folder: Path, students: Mapping[str, Mapping[str, bytes]], parts=("2A
     ]
     course = json.dumps(Course("", tuple(a_rule(part, f"test_{part}") for part in parts)).as_json())
     store.begin(submissions, [], parts=parts, suite="s", seeds="public 1", course=course)
-    return store
+    store.set_fact("roster", "{}")  # the next opening builds it from the submissions
+    store.close()
+    return open_store(folder / "g")
 
 
 def compared(folder: Path, students, parts=("2A",), teams: Path | None = None, **handed_in: str) -> Comparison:

@@ -5,17 +5,13 @@ from types import SimpleNamespace
 
 import pytest
 
-from labrpc.base.verdict import ASSERTION
 from tester.clusters.subjects import Topics
 from tester.course.rules import course_rules
 from tester.course.runs.grades_database import Store
 from tester.instructor.term import changed_tests
 from tester.instructor.term.facts import stored_course
-from tester.judge.elections import ONE_VOTE
-from tester.judge.old_verdicts import OLD
 from tester.judge.scope import Scope
-from tests.harness.tester.instructor.term import quick_commands
-from tests.harness.tester.instructor.term.quick_commands import PARTIAL, File
+from tests.harness.tester.instructor.term.quick_commands import File
 
 
 def test_a_changed_test_is_named_for_its_part_until_everybody_is_graded_again(course, monkeypatch):
@@ -70,26 +66,6 @@ def test_an_older_results_folder_keeps_the_full_cost_of_a_risk_by_default(course
     with Store(course.folder / "grades") as store:
         assert {rule.risk_cost for rule in stored_course(store).tests} == {cost}
     assert any("risk_cost" in line for line in said) == warns
-
-
-@pytest.mark.parametrize(("rule", "warns"), [(ONE_VOTE, True), (OLD, True), (ASSERTION, False)])
-def test_work_without_partial_credit_is_named_until_it_is_graded_again(course, monkeypatch, rule, warns):
-    for test in course_rules.graded_here("2A"):
-        monkeypatch.setattr(test, "topics", Topics(Scope(gives_partial_credit=True)))
-    course.write("course.toml", "runs = 1\nrisk_cost = 1")
-    with monkeypatch.context() as patch:  # as in version 0.6.0, the verdict does not say what has come of the risk
-        patch.setattr(quick_commands, "ASSERTION", rule)
-        course.grade("2A", [File("Ann"), File("Bo", PARTIAL)])
-
-    def named() -> list[str]:
-        said = [*course.grade("2B", [File("Ann")]), *course.upload("2A", "name,2A\nAnn,\nBo,").notes]
-        return [name for line in said if "without partial credit" in line for name in ("Ann", "Bo") if name in line]
-
-    assert named() == []
-    course.write("course.toml", "runs = 1\nrisk_cost = 0.2")
-    assert named() == named() == (["Bo", "Bo"] if warns else [])
-    course.grade("2A", [File("Bo", version=1)])
-    assert named() == []
 
 
 def test_the_last_rules_and_exceptions_apply_if_the_courses_file_is_gone(course):

@@ -1,0 +1,137 @@
+"""Opens a stored grading, and migrates it from format 2 to format 3.
+
+Format 2 lacks three things:
+
+    some columns            they are added, after the file has been copied to grades-2.sqlite
+    the roster              it is built from the names of the submissions; `old_teams.py` completes its teams later
+    the points last shown   `recall_shown` computes them, for the commands that report changes of points
+"""
+
+from __future__ import annotations
+
+import contextlib
+import json
+import sqlite3
+from collections import Counter
+from dataclasses import replace
+from decimal import Decimal
+from pathlib import Path
+
+from labrpc.errors import UsageError
+from tester.course.rules.arrival import Arrival
+from tester.course.rules.course_rules import Course
+from tester.course.runs.grades_database import FILE, Store
+from tester.course.runs.scores import shown
+from tester.course.submission.submission import Submission
+from tester.instructor.intake.identity import identity_of, owner_of
+from tester.instructor.intake.one_for_each_student import Taken
+from tester.instructor.lists.safe_text import plain
+from tester.instructor.platforms.owner import Owner
+from tester.instructor.term.changes import changes
+from tester.instructor.term.facts import SECOND, Facts, stored_course
+from tester.instructor.term.points import derive
+from tester.instructor.term.roster import Student, Team
+
+__all__ = ["open_grading", "open_store", "recall_shown"]
+
+_ADDED_COLUMNS = (
+    ("submissions", "handed_in"),
+    ("submissions", "arrival"),
+    ("outcomes", "details"),
+    ("outcomes", "warnings"),
+)
+"""The (table, column) pairs that a file of format 2 may lack."""
+
+
+def open_store(folder: Path) -> Store:
+    """Opens or creates the database in `folder`, and migrates it if necessary. Raises `UsageError` as `Store` does."""
+    with contextlib.ExitStack() as on_error:
+        store = on_error.enter_context(Store(folder, migrate=_add_columns))
+        if store.fact("roster", "{}") == "{}":
+            _add_roster(store)
+        on_error.pop_all()
+    return store
+
+
+def open_grading(folder: Path) -> Store:
+    """Opens the database of the grading in `folder`. Raises `UsageError` if there is none."""
+    if (folder / FILE).exists():
+        store = open_store(folder)
+        if stored_course(store).parts:  # a grading that ended with an error leaves an empty file
+            return store
+        store.close()
+    raise UsageError(
+        f"{folder} has no results of `tester grade`; grade first, or name the folder that you gave to `tester grade "
+        "--out`"
+    )
+
+
+def recall_shown(facts: Facts, store: Store) -> list[str]:
+    """Computes `facts.shown` if the database is in format 2, which did not store it.
+
+    Returns a warning for each student whose total now differs from the total that the older release wrote to
+    class.json.
+    """
+    if facts.shown or not facts.work:
+        return []
+    points, warnings = derive(facts, stored_course(store), store.outcomes), []
+    changes(facts, points, ())
+    with contextlib.suppress(OSError, ValueError, LookupError, TypeError, ArithmeticError):  # it may be gone, or edited
+        written = json.loads((store.path.parent / "class.json").read_bytes())["submissions"]
+        for score in points.scores.values():
+            if score.is_final and (old := Decimal(str(written[score.name]["score"]))) != score.total:
+                warnings.append(
+                    f"{plain(score.original)}: the total is now {shown(score.total)} points, but class.json had "
+                    f"{shown(old)}; this version of raftlab corrects how rounding, penalties and slip days are "
+                    "computed (see the changelog)"
+                )
+    return warnings
+
+
+def _add_columns(store: Store, database: sqlite3.Connection) -> None:
+    """Copies a file of format 2, and then gives it the tables of format 3 in one transaction."""
+    if store.fact("format") != "2":
+        return
+    copy = store.path.with_stem(f"{store.path.stem}-2")
+    draft = copy.with_suffix(".new")
+    draft.unlink(missing_ok=True)
+    database.execute("VACUUM INTO ?", (str(draft),))
+    draft.replace(copy)
+    with store.transaction():
+        store.create_tables()
+        for table, column in _ADDED_COLUMNS:
+            if column not in {row[1] for row in database.execute(f"PRAGMA table_info({table})")}:
+                database.execute(f"ALTER TABLE {table} ADD COLUMN {column} TEXT NOT NULL DEFAULT ''")
+
+
+def _add_roster(store: Store) -> None:
+    facts = Facts.load(store)
+    if facts.work:
+        _build_roster(facts, json.loads(store.fact("ids", "{}")), stored_course(store))
+        facts.save(store)
+
+
+def _build_roster(facts: Facts, ids: dict[str, list[str]], course: Course) -> None:
+    """Makes a student of each key under which work is stored, so that nobody's points change."""
+    holders = Counter((part, work.handed_in) for works in facts.work.values() for part, work in works.items())
+    teams: dict[tuple[str, str], Team] = {}
+    facts.dates = {part: [due.timestamp()] for part, due in course.due.items()}
+    for key in [key for key in facts.work if SECOND not in key]:
+        for part, work in facts.work[key].items():
+            name, file = work.original or key, work.handed_in
+            student = facts.roster.students.setdefault(key, Student(key, name, [name], old_title=name))
+            if not file and owner_of(name).system:  # the name still has a course system's numbers
+                name, file = owner_of(name).student, name
+                facts.work[key][part] = work = replace(work, original=name, handed_in=file)
+            if isinstance(work, Submission):
+                facts.work[key][part] = replace(work, arrival=Arrival(due_then=course.due_at(part)))
+            owner = owner_of(file)
+            if file and holders[part, file] > 1 and owner.system != "Gradescope":  # a copy for each member
+                teams.setdefault((part, file), Team(owner.student, is_shared=True)).members.append(key)
+                continue
+            is_renamed = owner.system in ("Moodle", "Canvas") and owner.student != name
+            student.is_named |= is_renamed
+            owner = Owner(name, owner.system, owner.number, also=tuple(ids.get(key, ())))
+            student.learn(identity_of(Taken(work, handed_in=file, owners=(owner,))), [part])
+    for (part, _), team in teams.items():
+        facts.roster.teams.setdefault(part, []).append(team)
