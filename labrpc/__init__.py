@@ -8,7 +8,6 @@
 Server code imports only these names from here:
 """
 
-from labrpc.base.old_paths import install as _install_old_paths
 from labrpc.errors import HarnessError, InvariantViolation, NoEffect, UsageError
 from labrpc.hosts.coroutines import host_loop
 from labrpc.hosts.server_api import Annotation, AsyncClientEnd, ClientEnd, annotate, rpc
@@ -43,5 +42,3 @@ __all__ = [
     "rpc",
     "shard_of",
 ]
-
-_install_old_paths()

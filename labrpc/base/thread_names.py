@@ -7,7 +7,7 @@ __all__ = ["CALL", "called_method", "is_of_the_lab", "shown_name", "thread_title
 CALL = "test calls "
 """The name prefix of the threads in which a test calls a server. The method's name follows it.
 
-Never reword it: courses have older copies of tests/labs/test_3b_rsm.py, which decide points by these words.
+tests/labs/test_3b_rsm.py decides points by these words.
 """
 
 

@@ -104,7 +104,7 @@ class InboxHead(msgspec.Struct, kw_only=True, frozen=True):
         world: the options that determine the run, apart from the test and the seed.
         python: the Python version, since versions count nested calls differently.
         project: the project under test, or None for a solution of the lab.
-        old_timing: whether statements took the time that they took up to version 0.6.0.
+        old_timing: is ignored. Stored inboxes have this field.
     """
 
     format: str = FORMAT
@@ -115,7 +115,7 @@ class InboxHead(msgspec.Struct, kw_only=True, frozen=True):
     world: str
     python: str
     project: Project | None = None
-    old_timing: bool = True
+    old_timing: bool = False
 
 
 class Inbox(NamedTuple):

@@ -22,7 +22,6 @@ HERE = "{}.{}".format(*sys.version_info)
 VERSION_DEPENDENT = (
     "tests/harness/labrpc/base/test_python_internals.py",
     "tests/harness/labrpc/virtual/test_loop_monitor.py",
-    "tests/harness/released/test_old_paths.py",
     "tests/harness/tester/plugin/test_pytest_internals.py",
     "tests/harness/tester/report/test_golden_reports.py::test_the_report_is_as_in_its_golden_file",
 )

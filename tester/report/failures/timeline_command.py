@@ -165,7 +165,7 @@ def _explanation(found: KeptRun, trace: RunTrace, err: Console) -> tuple[Story, 
         return story, picture
     with omissions.guard(STORY):
         cause = found.cause()
-        # Earlier versions saved no story, and their calls lack what would tie them to one.
+        # Older failures have no story, and their calls lack what would tie them to one.
         remarked = cause.marked[:_MOST_MARKED] or _sent_in_the_term(trace, found.failure.verdict)
         story = cause.story or story_of(Case(trace, found.failure.verdict), remarked=remarked)
         story = without_guesses(story, trace)
@@ -177,7 +177,7 @@ def _explanation(found: KeptRun, trace: RunTrace, err: Console) -> tuple[Story, 
 
 
 def _sent_in_the_term(trace: RunTrace, verdict: Verdict) -> list[int]:
-    """A verdict of version 0.1.0 names no events. Returns the last messages of its server and term in their place."""
+    """Returns the last messages of a verdict's server and term, if the verdict is an old one that names no events."""
     if verdict.events or verdict.term is None:
         return []
     own = (sent for sent in trace.messages.values() if sent.source in verdict.hosts[:1])

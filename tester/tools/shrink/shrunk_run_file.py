@@ -12,7 +12,7 @@ the value 1 means that it happens. Decisions that are not listed disturb nothing
     breaches_fail   true if a breach of a watched variable ends the run
     waives_risks    true if the run goes on after a violation that is only a risk, as with --ignore-risks
     revision        the revision of the test; missing for revision 1
-    old_timing      false since version 0.7.0, in which fewer statements take time; see `Options.old_timing`
+    old_timing      ignored; older files have it
 
 `pytest TEST --shrunk FILE` repeats the run.
 """
@@ -21,7 +21,7 @@ from __future__ import annotations
 
 import json
 import math
-from dataclasses import dataclass, field
+from dataclasses import dataclass
 from pathlib import Path
 from typing import Annotated
 
@@ -75,7 +75,7 @@ class _File(_Head, forbid_unknown_fields=True):
     schedule: str = Options.schedule
     breaches_fail: bool = False
     revision: int = 1
-    old_timing: bool = True
+    old_timing: bool = False
     waives_risks: bool = False
 
 
@@ -92,7 +92,6 @@ class ShrunkRun:
     breaches_fail: bool = False
     has_test_changed: bool = False
     """Whether the run was shrunk under another revision of its test."""
-    old_timing: bool = field(default=False, compare=False)
     waives_risks: bool = False
 
     def plan(self, *, recorded: bool = False, longest_s: float = math.inf) -> Plan:
@@ -111,8 +110,6 @@ class ShrunkRun:
             head["waives_risks"] = True
         if self.test in _REVISIONS and not self.has_test_changed:
             head["revision"] = _REVISIONS[self.test]
-        if not self.old_timing:
-            head["old_timing"] = False
         fields = ",\n ".join(f"{json.dumps(key)}: {json.dumps(value)}" for key, value in head.items())
         rows = ",\n  ".join(json.dumps([stream, number, value]) for (stream, number), value in self.decisions.items())
         path.parent.mkdir(parents=True, exist_ok=True)
@@ -143,6 +140,5 @@ class ShrunkRun:
             schedule=file.schedule,
             breaches_fail=file.breaches_fail,
             has_test_changed=has_changed,
-            old_timing=file.old_timing,
             waives_risks=file.waives_risks,
         )

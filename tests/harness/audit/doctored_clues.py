@@ -10,7 +10,8 @@ from tester.judge.election_timers import TIMER_RESET
 from tester.judge.elections import MAJORITY
 from tester.judge.trace.journal_reader import read
 from tester.judge.up_to_date import OFFERS_ITS_LOG
-from tester.report.clues.find_clues import find_clues
+from tester.report.case import Case
+from tester.report.clues.find_clues import clues_of
 from tests.harness.audit.checks import Audit, Check
 from tests.harness.audit.doctored_verdicts import swapped
 from tests.harness.audit.sentences import Sentence
@@ -87,7 +88,7 @@ CHECKS = set(STORIES)
 def examine(check: Check, audit: Audit, *, is_doctored: bool) -> None:
     story = Story()
     verdict, one, other = STORIES[check](story)
-    [clue, *_] = find_clues(read(story.events), verdict, "raft")
+    [clue, *_] = clues_of(Case(read(story.events), verdict), "raft")
     sentence = Sentence(clue.text, clue.orders, story.events)
     if is_doctored:
         # That clue finds its request by the time, so the time must move with the request.

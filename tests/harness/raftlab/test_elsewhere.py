@@ -88,7 +88,7 @@ def test_who_wants_to_test_a_part_without_a_lab_learns_how_to_make_one(run, pyte
 
 
 def test_above_two_labs_it_asks_for_one_of_them(run):
-    labs = {f"{name}/{file}": "" for name in ("mine", "yours") for file in ("tester/run.py", "labrpc/__init__.py")}
+    labs = {f"{name}/{file}": "" for name in ("mine", "yours") for file in ("tester/cli.py", "labrpc/__init__.py")}
     result = run({**labs, "mine/tests/test_mine.py": ELECTION, "yours/tests/test_yours.py": ELECTION})
     assert result.ret == pytest.ExitCode.USAGE_ERROR
     assert "; run pytest in one of them" in result.stderr.str()

@@ -109,7 +109,7 @@ def test_own_runs_are_looked_into_with_the_lab_of_the_tree_and_nobody_is_graded_
     ("command", "is_told"), [("release", True), ("grade", True), ("gradescope", True), ("update", False)]
 )
 def test_a_command_that_ignores_the_clone_one_stands_in_says_so(tmp_path, monkeypatch, capsys, command, is_told):
-    for file in ("tester/run.py", "tester/instructor/cli.py", "labrpc/__init__.py"):
+    for file in ("tester/cli.py", "tester/instructor/cli.py", "labrpc/__init__.py"):
         (tmp_path / file).parent.mkdir(parents=True, exist_ok=True)
         (tmp_path / file).touch()
     monkeypatch.setattr("tester.cli.main", lambda: None)

@@ -13,7 +13,6 @@ from tester.clusters.shard_cluster import ShardCluster
 from tester.clusters.shard_traffic import Keys, key_in, put_at_the_leaders
 from tester.clusters.subjects.subject import SUBJECT_OCCURS
 from tester.course.rules.course_rules import load_course
-from tester.engine.sandboxed import sandboxed_run
 from tester.instructor.planted_changes import ChangedSolution, Replacement
 from tester.judge.clerk_rules import CERTAIN_VERSION
 from tester.judge.graded_rules import DELETED_IN_TIME, NOT_LEFT_FROZEN
@@ -33,6 +32,7 @@ from tester.report.story.listing import listing_of
 from tester.report.timeline import perfetto
 from tests.harness.conftest import ROOT
 from tests.harness.pages import settle
+from tests.harness.sandboxed import sandboxed_run
 from tests.harness.solutions import attempt, plant_mutant
 from tests.harness.verdicts import assert_breaks, golden
 

@@ -292,7 +292,6 @@ def test_graded_runs_call_only_code_that_counts(covered, tmp_path):
 
     sources = own_sources()
     ours = [(module, function) for module, function in called if module in sources]
-    ours = [each for each in ours if each != ("tester.base.old_paths", "_Finder.find_spec")]  # every import asks it
     assert failed == len(broken)
     assert {"labrpc.virtual.scheduler", "tester.judge.raft_judge", "tester.report.failures.evidence"} <= dict(
         ours

@@ -10,7 +10,7 @@ from pathlib import Path
 import pytest
 
 from labrpc.errors import UsageError
-from tester.histories.history_file import lines_of, load_history, read_history, save_history
+from tester.histories.history_file import lines_of, save_history
 from tester.histories.named_models import KNOWN_MODELS
 from tester.porcupine.model import Operation
 from tester.porcupine.ready_models import (
@@ -22,6 +22,7 @@ from tester.porcupine.ready_models import (
     StringKvOutput,
 )
 from tester.porcupine.transaction_effects import TxnInput
+from tests.harness.histories import load_history, read_history
 from tests.harness.tester.porcupine.object_histories import OBJECTS
 
 DATA = Path(__file__).parent / "data"
@@ -181,11 +182,6 @@ def test_a_malformed_line_is_refused(line, message):
 def test_a_model_that_contradicts_the_head_is_refused():
     with pytest.raises(UsageError, match="line 1: the history is of model register, not kv"):
         read_history([HEAD, WRITE], model_name="kv")
-
-
-def test_the_file_is_named():
-    with pytest.raises(UsageError, match=r"kv\.jsonl: line 1: the history is of model kv, not register"):
-        load_history(DATA / "kv.jsonl", model_name="register")
 
 
 def test_bytes_that_are_no_text_and_endless_lines_are_refused():

@@ -67,7 +67,7 @@ def test_the_solution_is_not_taken_for_the_lab(home, tmp_path):
     for package in ("tester", "labrpc"):
         (tree / package).mkdir()
         (tree / package / "__init__.py").write_text("")
-    (tree / "tester" / "run.py").write_text("")
+    (tree / "tester" / "cli.py").write_text("")
     command = ["pytest", f"{ROOT}/tests/labs/test_2a_election.py", "--collect-only", "-p", "no:cacheprovider"]
     done = subprocess.run(
         [sys.executable, "-m", *command, "--solution", str(tree)], cwd=tmp_path, capture_output=True, text=True

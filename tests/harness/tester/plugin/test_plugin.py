@@ -13,9 +13,9 @@ import pytest
 
 from labrpc.wire.journal import Controlled, Journal
 from tester.engine.graded import graded_tests
-from tester.histories.history_file import load_history
 from tester.parts import PARTS
 from tests.harness.conftest import REACH, ROOT
+from tests.harness.histories import load_history
 from tests.harness.report_reading import flattened
 from tests.harness.solutions import changed_reference, plant_mutant
 

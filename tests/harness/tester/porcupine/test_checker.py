@@ -442,4 +442,4 @@ def test_the_package_stands_alone() -> None:
         "print(sorted(ours), others)\n"
     )
     done = subprocess.run([sys.executable, "-c", program], capture_output=True, text=True, check=True)
-    assert done.stdout.strip() == "[] ['tester.base', 'tester.base.old_paths']"  # `tester` itself imports that one
+    assert done.stdout.strip() == "[] []"

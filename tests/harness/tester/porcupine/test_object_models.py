@@ -2,7 +2,7 @@
 
 import pytest
 
-from tester.histories.history_file import load_history, save_history
+from tester.histories.history_file import save_history
 from tester.porcupine import (
     CheckResult,
     HistoryError,
@@ -14,6 +14,7 @@ from tester.porcupine import (
     consul_model,
     verify_linearization,
 )
+from tests.harness.histories import load_history
 from tests.harness.tester.porcupine.brute_force import is_linearizable
 from tests.harness.tester.porcupine.object_histories import OBJECTS, legal, shaken
 

@@ -10,7 +10,6 @@ from labrpc.hosts.code.statement_effects import effects_in
 from tester.clusters.run import Options
 from tester.engine.attempt import execute
 from tester.engine.run_spec import RunSpec
-from tester.tools.shrink.shrunk_run_file import ShrunkRun
 from tests.harness.solutions import changed_reference
 
 CLASS = """
@@ -81,15 +80,10 @@ def test_a_helper_in_another_file_is_output():
     assert found[1].places == {(3, 4), (1, 0)}
 
 
-def test_a_stored_run_keeps_the_timing_of_the_version_that_stored_it(tmp_path):
+def test_an_assignment_that_is_never_read_does_not_change_the_run(tmp_path):
     def journal_hash(**options):
         with execute(RunSpec("test_initial_election", 1, Options(**options))) as made:
             return made.run.journal_hash
 
     flagged = changed_reference(tmp_path, "self.current_term = 0\n", "self.current_term = 0; self.verbose = True\n")
-    assert journal_hash(solution=flagged) == journal_hash() == journal_hash(old_timing=True)
-    assert journal_hash(solution=flagged, old_timing=True) != journal_hash()
-    ShrunkRun("test", 1, {}).save(file := tmp_path / "run.json")
-    assert not ShrunkRun.load(file).old_timing
-    file.write_text('{"format": "raftlab-shrunk", "version": 1, "test": "test", "seed": 1, "decisions": []}')
-    assert ShrunkRun.load(file).old_timing
+    assert journal_hash(solution=flagged) == journal_hash()

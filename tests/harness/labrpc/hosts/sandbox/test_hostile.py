@@ -28,10 +28,10 @@ from labrpc.hosts.sandbox import bubblewrap
 from labrpc.virtual.untrusted_child import Bounds
 from tester.clusters.run import Options, Run, protections, reference_root
 from tester.engine.graded import graded_test
-from tester.engine.sandboxed import sandboxed_run
 from tests.harness.conftest import REACH, Lab
 from tests.harness.labrpc.hosts.long_spin import SPIN
 from tests.harness.labrpc.hosts.server_processes import is_running
+from tests.harness.sandboxed import sandboxed_run
 from tests.harness.solutions import changed_reference
 from tests.harness.verdicts import assert_breaks, breaks, golden
 from tests.harness.waiting import eventually

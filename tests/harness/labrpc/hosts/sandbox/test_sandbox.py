@@ -22,8 +22,8 @@ from labrpc.hosts.sandbox.audit_hook import FORBIDDEN, operation_in
 from labrpc.hosts.sandbox.confinement import PROTECTIONS
 from tester.clusters.run import Options, protections
 from tester.course.rules.grading_options import sandbox
-from tester.engine.sandboxed import require_protections, sandboxed_run
 from tests.harness.conftest import ROOT, Lab
+from tests.harness.sandboxed import require_protections, sandboxed_run
 from tests.harness.skips import NotApplicable
 
 LACKS = {name: reason for name, reason in protections().items() if reason}

@@ -20,7 +20,7 @@ GRADED = (
     TEST,
     "tests/labs/test_2a_ours.py",
     "tests/labs/cases.txt",
-    "tester/run.py",
+    "tester/cli.py",
     "labrpc/__init__.py",
     "course.toml",
 )
@@ -56,7 +56,7 @@ def test_line_ends_and_unused_rules_do_not_count(lab):
 
 
 def test_formatting_and_a_moved_deadline_do_not_count(lab):
-    for name in (TEST, "tester/run.py"):
+    for name in (TEST, "tester/cli.py"):
         Path(name).write_text("released = (  # once\n    1\n)")
     RULES.write_text("released=1\n[part.2A]\ndue = 2030-10-01T23:59:00")
     assert edited_files(lab) == []

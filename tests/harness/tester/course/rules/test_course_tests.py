@@ -12,15 +12,13 @@ from rich.console import Console
 from labrpc.errors import UsageError
 from tester.base.course_parts import added_tests, use_course
 from tester.course.rules.course_rules import load_course
-from tester.course.rules.course_tests import check_course_tests, code_hash
+from tester.course.rules.course_tests import check_course_tests
 from tester.course.rules.grading_options import suite_digest
-from tester.course.rules.released_tests import RELEASED_TESTS
 from tester.course.update.update_tree import update_tree
 from tester.engine import code_fingerprint
 from tester.instructor.release.write_release import checked_tree, write_release
 from tests.harness.conftest import ROOT
 from tests.harness.own_pytest import run_tester
-from tests.harness.released.releases import COMMITS, check_out
 
 EXAMPLE = ROOT / "docs" / "examples" / "own_test"
 OURS, LABS_FILE, RULES = "tests/labs/test_2b_ours.py", "tests/labs/test_2b_log.py", Path("course.toml")
@@ -119,14 +117,9 @@ def test_a_test_of_a_part_that_is_left_out_is_named():
     assert load_course(RULES, parts=["2B"]).unused == ()
 
 
-@pytest.mark.parametrize("release", ["today", *COMMITS])
-def test_a_copy_of_the_labs_tests_changes_nothing(course, tmp_path, release):
+def test_a_copy_of_the_labs_tests_changes_nothing(course):
     before = load_course(RULES)
-    origin = ROOT if release == "today" else check_out(release, tmp_path / "release", "tests/labs")
-    files = sorted((origin / "tests" / "labs").glob("*.py"))
-    missing = [digest for file in files if (digest := code_hash(file.read_bytes())) not in RELEASED_TESTS]
-    assert release == "today" or not missing, f"add these to released_tests.py: {missing}"
-    for file in files:
+    for file in (ROOT / "tests" / "labs").glob("*.py"):
         (course / "tests" / "labs" / file.name).write_bytes(b"# ours\r\n" + file.read_bytes().replace(b"\n", b"\r\n"))
     assert check_course_tests(RULES) == []
     assert load_course(RULES) == before

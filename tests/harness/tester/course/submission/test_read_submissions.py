@@ -27,7 +27,7 @@ from tests.harness.verdicts import golden
 
 
 def test_only_the_students_files_are_taken_whatever_they_come_in(tmp_path):
-    files = {**GOOD, "README.md": b"", "tester/run.py": b"evil", "raft/notes.txt": b"", "setup.py": b"evil"}
+    files = {**GOOD, "README.md": b"", "tester/cli.py": b"evil", "raft/notes.txt": b"", "setup.py": b"evil"}
     with_folder = {f"student-42/{name}": content for name, content in files.items()}
     paths = [
         make_folder(tmp_path / "folder", files),

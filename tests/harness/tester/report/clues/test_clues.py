@@ -15,7 +15,7 @@ from tester.judge.linearizability import LINEARIZABLE
 from tester.judge.log_matching import TERMS_RISE
 from tester.judge.progress import LEADER_IN_TIME
 from tester.report.case import Case
-from tester.report.clues.find_clues import FINDERS, find_clues
+from tester.report.clues.find_clues import FINDERS, clues_of
 from tester.report.failures.evidence import Evidence
 from tester.report.failures.report import Report
 from tests.harness.conftest import ROOT
@@ -128,7 +128,7 @@ def test_a_clue_tells_of_leaders_that_give_up_too_soon(tmp_path):
     """No graded test fails for that alone."""
     planted = plant_mutant("steps-down-after-one-silence", tmp_path)
     with attempt(graded_test("test_re_election"), Run(1, Options(solution=planted))) as made:
-        clues = find_clues(Evidence(made.run, None, made.test.name).trace, LEADER_IN_TIME.broken(""), "raft")
+        clues = clues_of(Case(Evidence(made.run, None, made.test.name).trace, LEADER_IN_TIME.broken("")), "raft")
     assert any("times a leader stopped sending" in clue.text for clue in clues), clues
 
 

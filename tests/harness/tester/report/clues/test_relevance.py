@@ -26,7 +26,7 @@ from tester.report.case import Case
 from tester.report.clues.answering import refusal_forgotten
 from tester.report.clues.breaches import breach_clues
 from tester.report.clues.clue import Clue, Finder, explains
-from tester.report.clues.find_clues import FINDERS, find_clues
+from tester.report.clues.find_clues import FINDERS, clues_of
 from tester.report.clues.relevance import Relevance
 from tester.report.clues.sharding import what_it_keeps_asking
 from tester.report.failures.evidence import Evidence
@@ -64,7 +64,7 @@ def wait(story: Story, ms: int) -> None:
 
 def shown(story: Story, verdict: Verdict) -> list[int]:
     """Returns the most telling event of each clue."""
-    return [clue.orders[0] for clue in find_clues(read(story.events), verdict, "raft")]
+    return [clue.orders[0] for clue in clues_of(Case(read(story.events), verdict), "raft")]
 
 
 def judged(story: Story, verdict: Verdict) -> Case:

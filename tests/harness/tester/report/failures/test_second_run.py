@@ -11,10 +11,14 @@ from tester.clusters.run import Options, Plan, Run
 from tester.engine.attempt import attempt, execute
 from tester.engine.graded import graded_test
 from tester.engine.interrupts import TookTooLong
-from tester.report.failures.second_run import later_symptoms
+from tester.report.failures.second_run import second_run
 from tests.harness.solutions import plant_mutant
 
 TEST = graded_test("test_many_elections")
+
+
+def later_symptoms(attempt):
+    return list(second_run(attempt, records=False).symptoms)
 
 
 @pytest.fixture

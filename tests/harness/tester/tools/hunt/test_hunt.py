@@ -15,13 +15,14 @@ from msgspec.structs import replace
 from labrpc.base.child_processes import start_python
 from labrpc.base.code_rules import FIGURE_2, IS_IMPLEMENTED
 from tester.clusters.run import Options
+from tester.engine.graded import graded_test, graded_tests
 from tester.engine.interrupts import TIME_LIMIT
 from tester.instructor import correct_designs
 from tester.judge.elections import NO_LATE_REQUEST
 from tester.report.failures.folder import kept
 from tester.tools.hunt.never_ran import never_ran
 from tester.tools.hunt.placements import Placements, faults_of
-from tester.tools.hunt.search import LONG_S, Hunt, hunt_graded
+from tester.tools.hunt.search import LONG_S, Hunt
 from tester.tools.hunt.seeds import Seeds
 from tester.tools.hunt.suspects import Suspects
 from tester.tools.hunt.trials import Target, Trial, TrialResult
@@ -97,9 +98,17 @@ def test_each_set_of_placements_is_tried_once_and_smaller_sets_first():
 # ------------------------------------------------------------------ graded tests
 
 
+def hunt_2a(options, strategy=Seeds):
+    """Hunts in this process, without pytest."""
+    targets = [Target(test.name, "2A") for test in graded_tests("2A")]
+    hunt = Hunt(targets, strategy(targets, 1), 60)
+    hunt.search(lambda trial, limit_s: trial.make(graded_test(trial.target.name), options, limit_s))
+    return hunt
+
+
 def test_the_same_seed_finds_the_same_run(tmp_path):
     options = Options(solution=plant_mutant("double-vote", tmp_path))
-    first, second = (hunt_graded(["2A"], options, seconds=60, seed=1) for _ in range(2))
+    first, second = (hunt_2a(options) for _ in range(2))
     assert first.finding is not None
     assert (first.runs, first.finding[0]) == (second.runs, second.finding[0])
     assert replace(first.finding[1], cpu_s=0) == replace(second.finding[1], cpu_s=0)
@@ -107,7 +116,7 @@ def test_the_same_seed_finds_the_same_run(tmp_path):
 
 def test_one_placed_fault_shows_a_double_vote(tmp_path):
     options = Options(solution=plant_mutant("double-vote", tmp_path))
-    hunt = hunt_graded(["2A"], options, seconds=60, seed=1, strategy=lambda *given: Placements(*given, 1))
+    hunt = hunt_2a(options, strategy=lambda *given: Placements(*given, 1))
     trial, outcome = hunt.finding
     assert (faults_of(trial), outcome.verdict.rule) == (1, "one-vote")
 
