@@ -1,8 +1,7 @@
 """Decides how many runs a test gets: the default, a fixed number, or the test's entry in a table of tuned run counts.
 
-    tests/mutants --tester tune-runs--> tuned-1.toml, beside this file <-- runs = "tuned-1" in course.toml
-
-The numbers of a released table never change, because grades depend on them. New numbers get a new name.
+A course chooses the table tuned-1.toml, beside this file, with runs = "tuned-1" in course.toml. The numbers of a
+released table never change, because grades depend on them.
 """
 
 from __future__ import annotations
@@ -31,22 +30,7 @@ class TunedTest(Struct, frozen=True, array_like=True):
 
 
 class TunedPart(Struct, frozen=True):
-    """The tuned run counts of a part's tests, and how well they catch mutants that the tuning has not seen.
-
-    Attributes:
-        mutants: the number of such held-out mutants.
-        caught: how many of these mutants fail at least one of the tuned runs.
-        caught_by_equal_runs: for comparison, pairs of (runs, mutants caught) if all tests get equally many runs.
-    """
-
     tests: dict[str, TunedTest]
-    mutants: int
-    caught: int
-    caught_by_equal_runs: list[tuple[int, int]]
-
-    def caught_by(self, runs: int) -> int:
-        """Returns how many mutants are known to be caught if every test is run `runs` times."""
-        return max((caught for count, caught in self.caught_by_equal_runs if count <= runs), default=0)
 
 
 @functools.cache

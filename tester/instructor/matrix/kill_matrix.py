@@ -34,7 +34,6 @@ from tester.parts import PARTS
 
 __all__ = [
     "RESULTS",
-    "Folder",
     "Fresh",
     "MutantsRequest",
     "Page",
@@ -44,6 +43,7 @@ __all__ = [
     "check_arguments",
     "chosen_mutants",
     "command_words",
+    "describe_catch",
     "kill_matrix",
     "register",
 ]
@@ -228,7 +228,7 @@ def _run(
     plans = [_plan(mutant, schedule, request) for schedule in schedules for mutant in chosen]
     subjects = {plan.subject: keys[plan.planted.name] for plan in plans}
     results = Results(Path.cwd() / RESULTS, subjects, tests=keys_of_tests(), fresh=subjects if request.fresh else ())
-    if not run_missing(err, root, results, plans, request.workers, describe=_describe_catch):
+    if not run_missing(err, root, results, plans, request.workers, describe=describe_catch):
         return None
     by_schedule: dict[str, list[MutantResult]] = {schedule: [] for schedule in schedules}
     for plan in plans:
@@ -321,7 +321,7 @@ def chosen_mutants(folder: Path, names: Sequence[str], parts: Sequence[str]) -> 
     return sorted(chosen, key=lambda mutant: (list(PARTS).index(mutant.part), mutant.name))
 
 
-def _describe_catch(plan: PlannedRuns[Mutant], known: Known) -> str:
+def describe_catch(plan: PlannedRuns[Mutant], known: Known) -> str:
     catch = MutantResult.of(plan, known).catch
     return f"{catch.trial.test} with seed {catch.trial.seed}: {catch.trial.verdict}" if catch else SURVIVES
 

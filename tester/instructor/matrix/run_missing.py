@@ -45,7 +45,6 @@ def run_missing(
     workers: int,
     *,
     describe: Callable[[PlannedRuns[Any], Known], str],
-    program: str = WORKER,
 ) -> bool:
     """Makes the missing runs of `plans`, and adds them to `results`. Returns False if Ctrl-C stopped it.
 
@@ -53,7 +52,6 @@ def run_missing(
         root: the project's checkout.
         describe: a function that summarises a plan's results. The summary is printed when the plan is finished, unless
             `err` is a terminal.
-        program: the module that the worker processes run.
 
     Raises:
         UsageError: a solution cannot be imported, or the code changed while the runs were made.
@@ -84,7 +82,7 @@ def run_missing(
         with (
             TemporaryDirectory(prefix="raftlab-matrix-") as folder,
             ProgressLine(err, "starting the runs") as progress,
-            LocalPool(workers, Path(folder) / "work", limits=_LIMITS, program=program) as pool,
+            LocalPool(workers, Path(folder) / "work", limits=_LIMITS, program=WORKER) as pool,
         ):
             for plan, _ in pool.each(plans, make_runs):
                 finished += 1

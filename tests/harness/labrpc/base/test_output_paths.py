@@ -116,7 +116,7 @@ def test_each_output_says_so_in_its_help_and_has_a_test():
     options = path_options()
     outputs = {name for name, info in options.items() if info.parser is output_path} | PARSED_LATER
     assert {name for name, info in options.items() if DASH_HELP in (info.help or "")} == outputs
-    tested_apart = {"kvraft backup file", "tester tune-runs --out"}  # below, and in test_tune_runs.py
+    tested_apart = {"kvraft backup file"}  # below
     assert outputs == OUTPUTS.keys() | tested_apart
 
 

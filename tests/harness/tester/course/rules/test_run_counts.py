@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import hashlib
 import json
+import re
 import tomllib
 from collections import Counter
 from typing import Any
@@ -11,12 +12,12 @@ from typing import Any
 import pytest
 
 from labrpc.errors import UsageError
-from tester.course.rules.course_rules import Course, course_from
+from tester.course.rules.course_rules import Course, course_from, load_course
 from tester.course.rules.run_counts import DEFAULT_RUNS, run_count, tuned_table
 from tester.course.rules.seeds import HiddenSeeds
 from tester.course.runs.job_plan import jobs_of
 from tester.course.submission.submission import Submission
-from tester.instructor.cost_of_runs import choices_table, cpu_seconds
+from tester.instructor.cost_of_runs import cpu_seconds, cpu_time_sentence
 from tester.parts import LAB_PARTS, TABLE
 from tests.harness.conftest import ROOT
 
@@ -37,6 +38,13 @@ def test_the_numbers_of_a_released_table_never_change():
     numbers = {name: test.runs for part in tuned_table("tuned-1").values() for name, test in part.tests.items()}
     assert hashlib.sha256(json.dumps(numbers, sort_keys=True).encode()).hexdigest()[:12] == "e0132bf6013d"
     assert numbers.items() <= runs(TUNED, parts=[part.name for part in LAB_PARTS]).items()
+
+
+def test_a_course_file_that_names_the_table_gets_its_runs(tmp_path):
+    file = tmp_path / "course.toml"
+    file.write_text(TUNED)
+    rules = load_course(file, parts=["2A"])
+    assert [rule.runs for rule in rules.tests] == [6, 8, 6, 7, 4, 6, 14, 4, 7, 14]
 
 
 @pytest.mark.parametrize("text", ['policy = "fraction"', 'policy = "threshold"\nthreshold = 0.9'])
@@ -98,7 +106,7 @@ def test_runs_of_a_slow_test_cost_more():
     assert cpu_seconds(course("")) < quick < slow
 
 
-@pytest.mark.parametrize("setting", ["", "3", "5", '"tuned-1"', "20"])
+@pytest.mark.parametrize("setting", ["", "3", "5", "20"])
 def test_the_manual_plans_with_the_hours_of_a_dry_run(setting):
     rules = course(setting and f"runs = {setting}", parts=[part.name for part in LAB_PARTS if not part.elective])
     plain, polling = (round(100 * cpu_seconds(rules, polls=polls) / 3600) for polls in (False, True))
@@ -106,14 +114,9 @@ def test_the_manual_plans_with_the_hours_of_a_dry_run(setting):
     assert f"| {row} | {plain} hours | {polling} hours |" in (ROOT / "docs/teaching/course.md").read_text()
 
 
-@pytest.mark.parametrize(
-    ("text", "caught"),
-    [
-        (TUNED, f"{ELECTION.caught} of {ELECTION.mutants}"),
-        ("runs = 4", f"at least {dict(ELECTION.caught_by_equal_runs)[3]} of {ELECTION.mutants}"),
-        ("runs = 1", "not measured"),
-    ],
-)
-def test_a_dry_run_claims_only_what_was_measured(text, caught):
-    first_row = {column.header: next(iter(column.cells)) for column in choices_table(course(text), 1).columns}
-    assert first_row["mutants caught"] == caught
+@pytest.mark.parametrize(("part", "has_raft"), [("2A", True), ("3A", False)])
+def test_a_dry_run_gives_a_second_time_only_for_parts_with_a_raft(part, has_raft):
+    """Ten submissions with six runs take as many minutes as one run takes seconds."""
+    sentence = cpu_time_sentence(course("runs = 6", parts=[part]), 10)
+    seconds = [TABLE[part].seed_s, TABLE[part].polling_s] if has_raft else [TABLE[part].seed_s]
+    assert re.findall(r"([\d.]+) min", sentence) == [f"{each:.1f}" for each in seconds]
