@@ -2,18 +2,17 @@
 
     the reference, tests/correct --> worker processes run tests × seeds --> cache in .raftlab/false-alarms
                                                                                 |
-                      table, page (--out), record of passed runs (--record) <---+
+                                                         table, page (--out) <--+
 
 Each correct solution is called a design. The table and the page show all cached results for the current code, including
-results of earlier commands. With --record, they also include results from other machines.
+results of earlier commands.
 """
 
 from __future__ import annotations
 
-import hashlib
 from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 from pathlib import Path
 from typing import Annotated
 
@@ -31,7 +30,6 @@ from tester.engine.run_spec import RunSpec
 from tester.instructor import correct_designs
 from tester.instructor.correct_designs import REFERENCE, Variant
 from tester.instructor.markdown import markdown_table
-from tester.instructor.matrix import passed_runs_file
 from tester.instructor.matrix.kept_results import Known, Results, StoredRun
 from tester.instructor.matrix.kill_matrix import Fresh, Page, Runs, Schedule, Workers, check_arguments, command_words
 from tester.instructor.matrix.measurement import Measurement
@@ -53,13 +51,6 @@ class FalseAlarmsRequest:
     Results are cached in .raftlab/false-alarms until the code changes, so you can
     stop with Ctrl-C and continue later with the same command. The printed table
     and the page that --out writes include all cached results.
-
-    With --record, the results are also saved in a small file that you can commit
-    or copy to another machine. A change to the simulator or to the judge (the
-    component that checks the rules) invalidates all recorded runs. A change to a
-    solution, or to the tests of one part, invalidates only the runs that used
-    that code. Before the command removes invalid runs from the --record file, it
-    saves a copy of that file in .raftlab/false-alarms.
 
     For example, to test the solution in tests/correct/batching on part 2B:
 
@@ -84,22 +75,7 @@ class FalseAlarmsRequest:
     workers: Workers = 2
     fresh: Fresh = False
     out: Page = None
-    record: Annotated[
-        Path | None,
-        typer.Option(
-            help="Skip the runs that are recorded in this file, and add the new runs to it.", show_default=False
-        ),
-    ] = None
     schedule: Schedule = Options.schedule
-    carry_over: Annotated[
-        bool,
-        typer.Option(
-            "--carry-over",
-            help="Keep the passing runs in the --record file after a change to the judge, which would normally "
-            "invalidate them. Use this only if the change did nothing except make the judge more lenient. The "
-            "page that --out writes says how many runs were kept.",
-        ),
-    ] = False
 
 
 def register(app: typer.Typer) -> None:
@@ -146,8 +122,6 @@ class _Tally:
     seeds: Sequence[int]
     """For each test, the number of seeds under which it has run."""
     failed: Sequence[StoredRun]
-    carried_over: int
-    """How many of the runs passed under an earlier version of the judge, and were not repeated; see --carry-over."""
 
     @property
     def cell(self) -> str:
@@ -164,34 +138,28 @@ def false_alarms(out: Console, err: Console, request: FalseAlarmsRequest) -> int
     """Runs the graded tests on correct solutions. Returns the exit code: 1 if a run failed, 130 if stopped, else 0.
 
     Raises:
-        UsageError: a design, part or schedule does not exist, no test applies, the record is invalid, or --carry-over
-            is given without a record.
+        UsageError: a design, part or schedule does not exist, or no test applies.
         HarnessError: a run ended in an error that is not a verdict.
     """
     names = request.names or []
     parts = request.part or []
-    _check_request(request)
+    check_arguments(parts, request.schedule, request.out)
     if request.out == STDOUT:
         out = err
     root = reference_root()
     designs = {variant.name: variant for variant in correct_designs.load_all(root)}
     chosen = _chosen(designs, names)
-    measurement = _measurement(root, request)
-    # All designs have a key, not only the chosen ones, because the table and the record include earlier results.
+    measurement = Measurement.here(root, command_words("false-alarms", names, parts, request.runs, request.schedule))
+    # All designs have a key, not only the chosen ones, because the table and the page include earlier results.
     keys = {(name, request.schedule): key_of(variant, root) for name, variant in designs.items()}
     plans = list(_plans(chosen, parts or list(PARTS), request.runs, request.schedule))
     if not plans:
         raise UsageError(f"nothing to check: no test of part {', '.join(parts)} applies to {', '.join(names)}")
-    results = _run(err, root, request, keys, plans)
-    if results is None:
+    again = {plan.subject for plan in plans} if request.fresh else ()
+    results = Results(Path.cwd() / _KEPT / "runs.jsonl", keys, tests=keys_of_tests(), fresh=again)
+    if not run_missing(err, root, results, plans, request.workers, describe=_describe):
         return STOPPED
     return _report(out, request, designs, results, measurement)
-
-
-def _check_request(request: FalseAlarmsRequest) -> None:
-    check_arguments(request.part or [], request.schedule, request.out, request.record)
-    if request.carry_over and (request.record is None or not request.record.exists()):
-        raise UsageError("--carry-over takes its runs from a record; name one that exists with --record")
 
 
 def _chosen(designs: Mapping[str, Variant], names: Sequence[str]) -> list[Variant]:
@@ -200,34 +168,6 @@ def _chosen(designs: Mapping[str, Variant], names: Sequence[str]) -> list[Varian
         if name not in designs:
             raise UsageError(f"there is no design {name}; there are {', '.join(designs)}")
     return [variant for name, variant in designs.items() if not names or name in names]
-
-
-def _measurement(root: Path, request: FalseAlarmsRequest) -> Measurement:
-    command = command_words("false-alarms", request.names or [], request.part or [], request.runs, request.schedule)
-    measurement = Measurement.here(root, command)
-    if request.record is None:
-        return measurement
-    return replace(measurement, machine=f"{measurement.machine}; recorded runs may be from other machines")
-
-
-def _run(
-    err: Console,
-    root: Path,
-    request: FalseAlarmsRequest,
-    keys: Mapping[tuple[str, str], str],
-    plans: Sequence[PlannedRuns[Variant]],
-) -> Results | None:
-    """Makes the planned runs that are neither cached nor recorded. Returns all results, or None after Ctrl-C."""
-    again = {plan.subject for plan in plans} if request.fresh else ()
-    results = Results(Path.cwd() / _KEPT / "runs.jsonl", keys, tests=keys_of_tests(), fresh=again)
-    if request.record is not None:
-        outdated = passed_runs_file.read(request.record, keys, results, carry_over=request.carry_over)
-        if outdated:
-            _keep_a_copy(err, request.record, outdated)
-    has_ended = run_missing(err, root, results, plans, request.workers, describe=_describe)
-    if request.record is not None:  # also after Ctrl-C, so that the finished runs are recorded
-        passed_runs_file.write(request.record, keys, results)
-    return results if has_ended else None
 
 
 def _report(
@@ -251,21 +191,6 @@ def _report(
         say(out, f"{name}: {trial.verdict}", "bold red")
         say(out, f"    {run.command()}")
     return 1 if failed else 0
-
-
-def _keep_a_copy(err: Console, record_file: Path, outdated: int) -> None:
-    """Backs up `record_file`, and prints the path of the copy.
-
-    The `outdated` runs are about to be removed from the record, and they may have taken hours to make.
-    """
-    content = record_file.read_bytes()
-    copy = _KEPT / f"record-{hashlib.sha256(content).hexdigest()[:8]}.json"
-    copy.write_bytes(content)
-    told = (
-        f"{outdated:,} runs in {record_file} do not count: they were made on other code. They will be removed from it. "
-        f"A copy of the file as it is now: {copy}"
-    )
-    say(err, told)
 
 
 def _plans(chosen: Sequence[Variant], parts: Sequence[str], runs: int, schedule: str) -> Iterator[PlannedRuns[Variant]]:
@@ -299,7 +224,7 @@ def _tallies(variant: Variant, known: Known) -> dict[str, _Tally]:
         trials = [trial for trial in known.values() if trial.test in tests and not trial.skipped]
         seeds = Counter(trial.test for trial in trials)
         failed = [trial for trial in trials if trial.verdict]
-        tallies[part] = _Tally(list(seeds.values()), failed, sum(trial.carried_over for trial in trials))
+        tallies[part] = _Tally(list(seeds.values()), failed)
     return tallies
 
 
@@ -317,10 +242,7 @@ def _count(parts: Mapping[str, _Tally]) -> int:
 def _verdict(tallies: Mapping[str, Mapping[str, _Tally]]) -> str:
     runs = sum(map(_count, tallies.values()))
     failed = len(list(_failed(tallies)))
-    verdict = f"{failed or 'None'} of {runs:,} runs failed."
-    if carried_over := sum(tally.carried_over for parts in tallies.values() for tally in parts.values()):
-        verdict += f" {carried_over:,} of the runs were made under an earlier, stricter judge, and not repeated."
-    return verdict
+    return f"{failed or 'None'} of {runs:,} runs failed."
 
 
 def _rows(tallies: Mapping[str, Mapping[str, _Tally]]) -> Iterator[list[str]]:

@@ -10,7 +10,7 @@ from __future__ import annotations
 
 import json
 import threading
-from collections.abc import Collection, Iterable, Mapping
+from collections.abc import Collection, Mapping
 from pathlib import Path
 
 import msgspec
@@ -22,15 +22,10 @@ __all__ = ["Known", "Results", "StoredRun", "Subject"]
 
 
 class StoredRun(Result, frozen=True):
-    """The result of running one test under one seed.
-
-    Attributes:
-        carried_over: whether the run passed under an earlier, stricter version of the judge, and was not repeated.
-    """
+    """The result of running one test under one seed."""
 
     test: str
     seed: int
-    carried_over: bool = False
 
 
 Subject = tuple[str, str]
@@ -95,12 +90,6 @@ class Results:
         """Returns the results of `subject` that need not be repeated. For a `fresh` subject, only new results count."""
         with self._lock:
             return dict(self._repeated.get(subject, self._known[subject]))
-
-    def assume(self, subject: Subject, trials: Iterable[StoredRun]) -> None:
-        """Adds results from another machine, without writing them to `file`. They never replace a known result."""
-        with self._lock:
-            for trial in trials:
-                self._known[subject].setdefault((trial.test, trial.seed), trial)
 
     def add(self, subject: Subject, trial: StoredRun) -> None:
         """Adds a result, and appends it to `file`. Any thread may call this."""

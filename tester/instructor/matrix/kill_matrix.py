@@ -15,7 +15,7 @@ from rich.console import Console
 
 from labrpc.base.output_paths import DASH_HELP, STDOUT, check_one_stdout, output_path, write_output
 from labrpc.errors import UsageError
-from labrpc.simulation.disturbance import SCHEDULES, check_schedule
+from labrpc.simulation.disturbance import check_schedule
 from tester.clusters.run import Options, reference_root
 from tester.course.commands import as_command, say, say_stopped
 from tester.engine.graded import graded_tests
@@ -28,7 +28,6 @@ from tester.instructor.matrix.mutant_result import MutantResult
 from tester.instructor.matrix.mutants_page import SURVIVES, page, rates, report_summaries, table
 from tester.instructor.matrix.planned_runs import PlannedRuns, key_of, keys_of_tests, order
 from tester.instructor.matrix.run_missing import CONTINUES, run_missing
-from tester.instructor.matrix.schedule_comparison import ScheduleRow, compare, comparison_table
 from tester.instructor.mutants import Mutant
 from tester.parts import PARTS
 
@@ -140,12 +139,6 @@ class MutantsRequest:
     out: Page = None
     folder: Folder = None
     schedule: Schedule = Options.schedule
-    schedules: Annotated[
-        bool,
-        typer.Option(
-            "--schedules", help="Repeat the measurement with every other value of --schedule, and compare the results."
-        ),
-    ] = False
     no_reports: Annotated[
         bool, typer.Option("--no-reports", help="Do not measure how useful the failure reports are.")
     ] = False
@@ -182,19 +175,18 @@ def kill_matrix(out: Console, err: Console, request: MutantsRequest) -> int:
     root = reference_root()
     chosen = chosen_mutants(request.folder or root / mutants.FOLDER, request.names or [], parts)
     measurement = Measurement.here(root, _command_line(request))
-    by_schedule = _run(err, root, chosen, request)
-    if by_schedule is None:
+    findings = _run(err, root, chosen, request)
+    if findings is None:
         return STOPPED
-    findings = by_schedule[request.schedule]
     if not request.no_reports:
         try:
             findings = with_reports(err, root, findings, _REPORTS, workers=request.workers, fresh=request.fresh)
         except KeyboardInterrupt:
             say_stopped(err, CONTINUES)
             return STOPPED
-    comparison = compare(by_schedule) if request.schedules else []
-    _write_files(request, findings, comparison, measurement)
-    _print_tables(out, findings, comparison)
+    _write_files(request, findings, measurement)
+    out.print(table(findings))
+    _print_rates(out, findings)
     return _conclude(out, findings, request.runs)
 
 
@@ -206,55 +198,26 @@ def _command_line(request: MutantsRequest) -> list[str]:
     flags = {
         "--full": request.full,
         "--all-parts": request.all_parts,
-        "--schedules": request.schedules,
         "--no-reports": request.no_reports,
     }
     return words + [flag for flag, is_set in flags.items() if is_set]
 
 
-def _schedules(request: MutantsRequest) -> list[str]:
-    """Returns the schedules to measure, beginning with the one that --schedule names."""
-    if not request.schedules:
-        return [request.schedule]
-    return [request.schedule, *(name for name in SCHEDULES if name != request.schedule)]
-
-
-def _run(
-    err: Console, root: Path, chosen: Sequence[Mutant], request: MutantsRequest
-) -> dict[str, list[MutantResult]] | None:
-    """Makes the runs that are not cached. Returns the mutants' results under each schedule, or None after Ctrl-C."""
-    schedules = _schedules(request)
-    keys = {mutant.name: key_of(mutant, root) for mutant in chosen}
-    plans = [_plan(mutant, schedule, request) for schedule in schedules for mutant in chosen]
-    subjects = {plan.subject: keys[plan.planted.name] for plan in plans}
-    results = Results(Path.cwd() / RESULTS, subjects, tests=keys_of_tests(), fresh=subjects if request.fresh else ())
+def _run(err: Console, root: Path, chosen: Sequence[Mutant], request: MutantsRequest) -> list[MutantResult] | None:
+    """Makes the runs that are not cached. Returns the mutants' results, or None after Ctrl-C."""
+    plans = [_plan(mutant, request) for mutant in chosen]
+    keys = {plan.subject: key_of(plan.planted, root) for plan in plans}
+    results = Results(Path.cwd() / RESULTS, keys, tests=keys_of_tests(), fresh=keys if request.fresh else ())
     if not run_missing(err, root, results, plans, request.workers, describe=describe_catch):
         return None
-    by_schedule: dict[str, list[MutantResult]] = {schedule: [] for schedule in schedules}
-    for plan in plans:
-        finding = MutantResult.of(plan, results.known(plan.subject))
-        by_schedule[finding.schedule].append(finding)
-    return by_schedule
+    return [MutantResult.of(plan, results.known(plan.subject)) for plan in plans]
 
 
-def _write_files(
-    request: MutantsRequest,
-    findings: Sequence[MutantResult],
-    comparison: Sequence[ScheduleRow],
-    measurement: Measurement,
-) -> None:
+def _write_files(request: MutantsRequest, findings: Sequence[MutantResult], measurement: Measurement) -> None:
     if request.as_json is not None:
-        write_output(request.as_json, json.dumps(_as_json(findings, comparison), indent=1) + "\n")
+        write_output(request.as_json, json.dumps(_as_json(findings), indent=1) + "\n")
     if request.out is not None:
-        write_output(request.out, page(findings, measurement, comparison))
-
-
-def _print_tables(out: Console, findings: Sequence[MutantResult], comparison: Sequence[ScheduleRow]) -> None:
-    out.print(table(findings))
-    _print_rates(out, findings)
-    if comparison:
-        out.print()
-        out.print(comparison_table(comparison))
+        write_output(request.out, page(findings, measurement))
 
 
 def _conclude(out: Console, findings: Sequence[MutantResult], runs: int) -> int:
@@ -326,10 +289,10 @@ def describe_catch(plan: PlannedRuns[Mutant], known: Known) -> str:
     return f"{catch.trial.test} with seed {catch.trial.seed}: {catch.trial.verdict}" if catch else SURVIVES
 
 
-def _plan(mutant: Mutant, schedule: str, request: MutantsRequest) -> PlannedRuns[Mutant]:
+def _plan(mutant: Mutant, request: MutantsRequest) -> PlannedRuns[Mutant]:
     parts = [mutant.part, *(part for part in PARTS if request.all_parts and part != mutant.part)]
     groups = {part: order([test.name for test in graded_tests(part)], range(1, request.runs + 1)) for part in parts}
-    return PlannedRuns(mutant, groups, request.runs, request.full, schedule)
+    return PlannedRuns(mutant, groups, request.runs, request.full, request.schedule)
 
 
 def _print_rates(out: Console, findings: Sequence[MutantResult]) -> None:
@@ -345,9 +308,8 @@ def _print_rates(out: Console, findings: Sequence[MutantResult]) -> None:
         say(out, str(summaries["all"]))
 
 
-def _as_json(findings: Sequence[MutantResult], comparison: Sequence[ScheduleRow]) -> dict[str, object]:
+def _as_json(findings: Sequence[MutantResult]) -> dict[str, object]:
     return {
-        **({"schedules": [row.as_json() for row in comparison]} if comparison else {}),
         "rates": {name: {"mutants": count, "caught": caught} for name, count, caught, _ in rates(findings)},
         "reports": {name: summary._asdict() for name, summary in report_summaries(findings).items()},
         "mutants": [finding.as_json() for finding in findings],

@@ -15,7 +15,7 @@ from tester.instructor.matrix.planned_runs import PlannedRuns
 from tester.instructor.matrix.report_figures import ReportFigures
 from tester.instructor.mutants import Mutant
 
-__all__ = ["Catch", "MutantResult", "first_catch"]
+__all__ = ["Catch", "MutantResult"]
 
 
 @dataclass(frozen=True)
@@ -57,7 +57,7 @@ class MutantResult:
     @property
     def catch(self) -> Catch | None:
         """The first failure among the tests of the mutant's own part, or None if the mutant survives."""
-        return first_catch(self.own)
+        return _first_catch(self.own)
 
     @property
     def cpu_s(self) -> float:
@@ -105,7 +105,7 @@ class MutantResult:
         }
 
 
-def first_catch(trials: Iterable[StoredRun]) -> Catch | None:
+def _first_catch(trials: Iterable[StoredRun]) -> Catch | None:
     """Returns the first failing run in `trials` with the CPU time spent up to it, or None if no run failed."""
     cpu_s = 0.0
     for trial in trials:

@@ -14,7 +14,6 @@ from tester.instructor.markdown import escaped, markdown_table
 from tester.instructor.matrix.measurement import Measurement
 from tester.instructor.matrix.mutant_result import MutantResult
 from tester.instructor.matrix.report_figures import COLUMNS, ReportSummary
-from tester.instructor.matrix.schedule_comparison import MUCH_SOONER, ScheduleRow
 from tester.parts import PARTS
 
 __all__ = ["SURVIVES", "page", "rates", "report_summaries", "table"]
@@ -67,19 +66,6 @@ with which at least one test failed. “Caught by” names the tests that failed
 failed. “First” is the earliest failure when all the tests run with seed 1, then with seed 2, and so on."""
 
 
-_COMPARED = """\
-## The schedules compared
-
-A *schedule* is a strategy for disturbing the servers, for example by delaying their threads. With each value of
-`--schedule`, the tests ran on the same mutants with the same seeds until the first failure. If a mutant was not caught,
-all its runs are counted.
-
-“Much sooner” means that every other schedule either needs at least {sooner} times as many seeds or does not catch the
-mutant at all. The schedule `mix` is left out of this comparison, because it combines the others. There is only one
-measurement for each mutant and schedule, so a difference of a few runs means little.
-"""
-
-
 def rates(findings: Sequence[MutantResult]) -> list[tuple[str, int, int, int]]:
     """Returns a row for each part that has mutants: (part, number of mutants, number caught, caught under seed 1).
 
@@ -130,8 +116,8 @@ def _terminal_cells(finding: MutantResult, *, with_seeds: bool) -> list[str | Te
     return [part, Text(name), *seeds, str(catch.trial.seed), Text(_tests(finding)), f"{catch.cpu_s:.1f}"]
 
 
-def page(findings: Sequence[MutantResult], measurement: Measurement, comparison: Sequence[ScheduleRow] = ()) -> str:
-    """Returns the page as Markdown. If `comparison` is given, a last section compares the schedules."""
+def page(findings: Sequence[MutantResult], measurement: Measurement) -> str:
+    """Returns the page as Markdown."""
     seeds, full = findings[0].runs, findings[0].full
     rows = [(name, count, _share(caught, count), at_once) for name, count, caught, at_once in rates(findings)]
     how = (_FULL if full else _FIRST_ONLY).format(seeds=seeds)
@@ -147,7 +133,7 @@ def page(findings: Sequence[MutantResult], measurement: Measurement, comparison:
         found = [finding for finding in findings if finding.mutant.part == part]
         if found:
             text += f"\n## {part}: {title}\n\n{_page_table(found, with_seeds=full, with_reports=has_reports)}\n"
-    return text + (_section(comparison) if comparison else "")
+    return text
 
 
 def _page_table(findings: Sequence[MutantResult], *, with_seeds: bool, with_reports: bool) -> str:
@@ -174,18 +160,6 @@ def _reports(findings: Sequence[MutantResult]) -> str:
 def _report_cells(finding: MutantResult) -> list[str]:
     report = finding.report
     return ["yes" if report.cites else "no", str(report.lines), str(report.functions)] if report else ["", "", ""]
-
-
-def _section(comparison: Sequence[ScheduleRow]) -> str:
-    """Returns the page's section that compares the schedules."""
-    head = "schedule", "under seed 1", f"within {comparison[0].runs}", "runs to the catch, mean", "median", "CPU s"
-    notes = []
-    for row in comparison:
-        for names, what in ((row.only, "Only"), (row.sooner, "Much sooner")):
-            if names:
-                notes.append(f"- {what} under {row.schedule}: {', '.join(names)}.")
-    figures = markdown_table(head, (row.cells for row in comparison))
-    return "\n".join(["", _COMPARED.format(sooner=MUCH_SOONER), figures, "", *notes, ""])
 
 
 def _row(finding: MutantResult) -> list[str]:

@@ -14,7 +14,7 @@ from tester.engine.graded import graded_parts, graded_tests
 from tester.instructor.matrix.kept_results import Known, StoredRun, Subject
 from tester.instructor.planted_changes import Planted
 
-__all__ = ["WORKER", "Group", "PlannedRuns", "is_same_solution", "key_of", "keys_of_tests", "order"]
+__all__ = ["WORKER", "Group", "PlannedRuns", "key_of", "keys_of_tests", "order"]
 
 WORKER = "tester.instructor.matrix.worker"
 """The module that the worker processes run."""
@@ -33,11 +33,6 @@ def order(tests: Sequence[str], seeds: Iterable[int]) -> list[tuple[str, int]]:
 def key_of(planted: Planted, root: Path) -> str:
     """Returns the cache key of a solution's results: "<hash of the simulator and the judge>-<hash of the solution>"."""
     return f"{fingerprint.without_tests(WORKER)[:16]}-{planted.fingerprint(root)[:16]}"
-
-
-def is_same_solution(key: str, other: str) -> bool:
-    """Whether two keys from `key_of` are of the same solution, even if the simulator or the judge differs."""
-    return key.rpartition("-")[2] == other.rpartition("-")[2]
 
 
 def keys_of_tests() -> dict[str, str]:

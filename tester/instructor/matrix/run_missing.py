@@ -62,16 +62,12 @@ def run_missing(
     may_end_early = not all(plan.full for plan in plans)
     made = dict.fromkeys(map(id, plans), 0)
     finished = 0
-    has_schedules = len({plan.schedule for plan in plans}) > 1
-
-    def name_of(plan: PlannedRuns[Any]) -> str:
-        return f"{plan.planted.name} under {plan.schedule}" if has_schedules else plan.planted.name
 
     def make_runs(worker: Worker, plan: PlannedRuns[Any]) -> None:
         for trial in _new_trials(worker, root, results, plan):
             results.add(plan.subject, trial)
             made[id(plan)] += 1
-            runs, current = sum(made.values()), f"now testing {name_of(plan)}"
+            runs, current = sum(made.values()), f"now testing {plan.planted.name}"
             if may_end_early:  # most mutants are caught within a few runs, so the planned number would mislead
                 text = f"{finished} of {len(plans)} solutions finished, run {runs}, {current}"
                 progress.update(text, finished, len(plans), may_end_early=True)
@@ -88,7 +84,7 @@ def run_missing(
                 finished += 1
                 if not err.is_terminal:
                     summary = describe(plan, results.known(plan.subject))
-                    say(err, f"[{finished}/{len(plans)}] {name_of(plan)}: {summary}")
+                    say(err, f"[{finished}/{len(plans)}] {plan.planted.name}: {summary}")
     except KeyboardInterrupt:
         say_stopped(err, CONTINUES)
         return False

@@ -80,11 +80,11 @@ NOT_MADE = {
 
 NO_STREAMS = {
     "kvraft bench --data", "kvraft cluster --data", "kvraft scenario --keep", "kvraft serve --data",
-    "tester classroom50 --out", "tester false-alarms --record", "tester gallery --out", "tester grade --out",
+    "tester classroom50 --out", "tester gallery --out", "tester grade --out",
     "tester handouts out", "tester new folder", "tester plant folder", "tester release --wheel", "tester release out",
     "tester similar --export",
 }  # fmt: skip
-"""Folders that are made, and a file that is also read."""
+"""Folders that are made."""
 
 PARSED_LATER = {"tester export --out"}
 """Options of type `str`, whose commands call `output_path` themselves."""

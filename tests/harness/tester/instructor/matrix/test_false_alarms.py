@@ -13,23 +13,20 @@ import pytest
 from typer.testing import CliRunner
 from typer.testing import Result as CommandResult
 
-from labrpc.base.verdict import ASSERTION
 from labrpc.errors import UsageError
 from tester.cli import app
-from tester.engine import code_fingerprint as fingerprint
 from tester.engine.graded import graded_tests
 from tester.engine.result import Result
 from tester.instructor import correct_designs
 from tester.instructor.correct_designs import Variant
-from tester.instructor.matrix import false_alarms, passed_runs_file, run_missing
+from tester.instructor.matrix import false_alarms, run_missing
 from tester.instructor.matrix.kept_results import Results, StoredRun
 from tester.instructor.matrix.measurement import Measurement
-from tester.instructor.matrix.planned_runs import WORKER, keys_of_tests
+from tester.instructor.matrix.planned_runs import keys_of_tests
 from tester.judge.elections import ONE_VOTE
 from tests.harness.conftest import ROOT
 from tests.harness.tester.instructor.matrix.matrix_workers import answer_with, run_in_process
 
-NO = ASSERTION.broken("no", 1, term=2, place="test_x.py:3")
 RUNS = Path(".raftlab") / "false-alarms" / "runs.jsonl"
 
 
@@ -104,140 +101,28 @@ def test_a_measurement_names_its_commit_and_uncommitted_changes(tmp_path):
 
 def test_a_run_of_other_code_than_the_campaign_began_with_does_not_count(all_pass, monkeypatch):
     monkeypatch.setattr(run_missing, "key_of", lambda *_: "changed")
-    result = command_line("batching", "--part", "2A", "--runs", "1", "--record", "passed.json")
+    result = command_line("batching", "--part", "2A", "--runs", "1")
     assert isinstance(result.exception, UsageError)
     assert "the code has changed since this command began" in str(result.exception)
     assert RUNS.read_text() == ""
 
 
-@pytest.mark.parametrize("option", ["--out", "--record"])
-def test_what_cannot_be_written_is_refused_before_anything_runs(option):
+def test_what_cannot_be_written_is_refused_before_anything_runs():
     Path("folder").mkdir()
-    result = command_line("batching", option, "folder")
+    result = command_line("batching", "--out", "folder")
     assert "folder cannot be written: it is a folder" in str(result.exception)
 
 
-def test_a_record_counts_on_other_machines(all_pass, tmp_path, monkeypatch):
-    tests = len(graded_tests("2A"))
-    assert command_line("batching", "--part", "2A", "--runs", "2", "--record", "passed.json").exit_code == 0
-    entries = json.loads(Path("passed.json").read_text())
-    assert [entry["solution"] for entry in entries] == ["batching"]
-    assert entries[0]["passed"] == {test.name: 2 for test in graded_tests("2A")}
-
-    other = tmp_path / "other"
-    other.mkdir()
-    monkeypatch.chdir(other)
-    record = tmp_path / "passed.json"
-    result = command_line("batching", "--part", "2A", "--runs", "3", "--record", str(record), "--out", "page.md")
-    assert result.exit_code == 0, result.output
-    assert len(RUNS.read_text().splitlines()) == tests, "only the third seed is run"
-    assert f"None of {3 * tests} runs failed." in Path("page.md").read_text()
-    assert json.loads(record.read_text())[0]["passed"] == {test.name: 3 for test in graded_tests("2A")}
-
-
-def test_a_record_is_of_failures_and_of_passes_without_a_gap_on_the_code_as_it_is(tmp_path):
-    file, subject, other = tmp_path / "passed.json", ("a", "mix"), ("a", "pct")
-    results = Results(tmp_path / "runs.jsonl", {subject: "1", other: "1"})
-    for trial in (
-        *(StoredRun("test_gap", seed) for seed in (1, 2, 4)),
-        *(StoredRun("test_fails", seed, verdict=NO if seed == 2 else None) for seed in (1, 2, 3)),
-        StoredRun("test_fails_at_once", 1, verdict=NO),
-        StoredRun("test_skipped", 1, skipped=True),
-    ):
-        results.add(subject, trial)
-    results.add(other, StoredRun("test_gap", 1))
-    passed_runs_file.write(file, {subject: "1", other: "1"}, results)
-
-    changed = Results(tmp_path / "elsewhere.jsonl", {subject: "1", other: "2"})
-    passed_runs_file.read(file, {subject: "1", other: "2"}, changed)
-    assert {run: trial.verdict for run, trial in changed.known(subject).items()} == {
-        ("test_fails", 1): None,
-        ("test_fails", 2): NO,
-        ("test_fails_at_once", 1): NO,
-        ("test_gap", 1): None,
-        ("test_gap", 2): None,
-    }
-    assert changed.known(other) == {}, "of older code"
-    passed_runs_file.write(file, {subject: "1"}, changed)
-    assert [entry["schedule"] for entry in json.loads(file.read_text())] == ["pct", "mix"], "others' entries stay"
-
-
-def test_runs_of_an_earlier_judge_count_only_on_request_and_the_page_says_so(all_pass):
-    tests = len(graded_tests("2A"))
-    arguments = "batching", "--part", "2A", "--record", "passed.json", "--out", "page.md"
-    assert command_line(*arguments, "--runs", "1").exit_code == 0
-    assert "stricter" not in Path("page.md").read_text()
-    earlier = Path("passed.json").read_text().replace(fingerprint.without_tests(WORKER)[:16], "0" * 16)
-    Path("passed.json").write_text(earlier)
-    RUNS.unlink()
-
-    assert command_line(*arguments, "--runs", "2", "--carry-over").exit_code == 0
-    assert {json.loads(line)["seed"] for line in RUNS.read_text().splitlines()} == {2}
-    told = f"None of {2 * tests} runs failed. {tests} of the runs were made under an earlier, stricter judge"
-    assert told in Path("page.md").read_text()
-    assert told in command_line(*arguments, "--runs", "2").output, "the record remembers it"
-
-    assert command_line(*arguments, "--runs", "1", "--fresh").exit_code == 0
-    assert f"None of {2 * tests} runs failed.\n" in Path("page.md").read_text()
-    assert "carried_over" not in Path("passed.json").read_text()
-
-
-@pytest.mark.parametrize("changed", ["key", "tests"])
-def test_a_record_is_copied_before_it_loses_runs_and_the_command_says_so(all_pass, changed):
-    record = Path("passed.json")
-    arguments = "reference", "--part", "1A", "--runs", "1", "--record", str(record)
-    assert "do not count" not in command_line(*arguments).output
-    assert "do not count" not in command_line(*arguments).output, "all of them are current"
-    [entry] = json.loads(record.read_text())
-    entry[changed] = {"key": "other-code", "tests": ["other"]}[changed]
-    entry["passed"] = {"test_one": 1000, "test_two": 500}
-    earlier = json.dumps([entry])
-    record.write_text(earlier)
-
-    result = command_line(*arguments)
-
-    assert result.exit_code == 0, result.output
-    [copy] = RUNS.parent.glob("record-*.json")
-    assert copy.read_text() == earlier
-    assert "1,500 runs in passed.json do not count" in result.stderr
-    assert str(copy) in result.stderr
-
-
-@pytest.mark.parametrize(
-    ("key", "test_key", "carry_over", "kept"),
-    [
-        pytest.param("new-same", "same", True, [StoredRun("test_a", 1, carried_over=True)], id="another judge"),
-        pytest.param("new-same", "same", False, [], id="not asked for"),
-        pytest.param("new-changed", "same", True, [], id="another solution"),
-        pytest.param("new-same", "changed", True, [], id="another test"),
-    ],
-)
-def test_only_passes_of_the_same_test_and_solution_are_carried_over(tmp_path, key, test_key, carry_over, kept):
-    record, subject = tmp_path / "passed.json", ("a", "mix")
-    before = Results(tmp_path / "before.jsonl", {subject: "old-same"}, tests={"test_a": "same"})
-    before.add(subject, StoredRun("test_a", 1))
-    before.add(subject, StoredRun("test_a", 2, verdict=NO))
-    passed_runs_file.write(record, before.keys, before)
-
-    after = Results(tmp_path / "after.jsonl", {subject: key}, tests={"test_a": test_key})
-    passed_runs_file.read(record, after.keys, after, carry_over=carry_over)
-
-    assert list(after.known(subject).values()) == kept
-
-
 def test_a_changed_file_of_tests_voids_only_its_own_runs(tmp_path):
-    record, subject = tmp_path / "passed.json", ("a", "mix")
+    subject = "a", "mix"
     keys, before = {subject: "1"}, keys_of_tests()
     assert before["test_idle"] == before["test_re_election"] != before["test_backup"]
     results = Results(tmp_path / "runs.jsonl", keys, tests=before)
     for test in ("test_idle", "test_backup"):
         results.add(subject, StoredRun(test, 1))
-    passed_runs_file.write(record, keys, results)
 
-    after = {**before, "test_idle": "changed"}
-    here, elsewhere = (Results(tmp_path / name, keys, tests=after) for name in ("runs.jsonl", "elsewhere.jsonl"))
-    passed_runs_file.read(record, keys, elsewhere)
-    assert list(here.known(subject)) == list(elsewhere.known(subject)) == [("test_backup", 1)]
+    after = Results(tmp_path / "runs.jsonl", keys, tests={**before, "test_idle": "changed"})
+    assert list(after.known(subject)) == [("test_backup", 1)]
 
 
 def test_no_file_of_graded_tests_imports_another():
@@ -288,10 +173,6 @@ def test_a_run_counts_until_its_design_changes(tmp_path):
         (["--part", "2E"], "there is no part 2E; there are 1A, 2A, 2B"),
         (["batching", "--part", "1A"], "no test of part 1A applies to batching"),
         (["--out", "no/such/page.md"], "no/such is not a folder"),
-        (["--record", "no/such/passed.json"], "no/such is not a folder"),
-        (["--record", f"{ROOT}/README.md"], "it is not a record of passed runs: remove it"),
-        (["--carry-over"], "name one that exists with --record"),
-        (["--carry-over", "--record", "missing.json"], "name one that exists with --record"),
     ],
 )
 def test_a_mistake_of_the_user_is_told(arguments, expected):

@@ -19,7 +19,6 @@ from typer.testing import Result as CommandResult
 
 from labrpc.base.verdict import ASSERTION
 from labrpc.errors import HarnessError, UsageError
-from labrpc.simulation.disturbance import SCHEDULES
 from tester.cli import app
 from tester.clusters.run import Options
 from tester.engine import interrupts, progress_line
@@ -29,9 +28,7 @@ from tester.engine.result import Result
 from tester.instructor import mutants
 from tester.instructor.matrix import kill_matrix, measure_reports
 from tester.instructor.matrix.kept_results import Results, StoredRun
-from tester.instructor.matrix.mutant_result import MutantResult
 from tester.instructor.matrix.planned_runs import PlannedRuns, key_of, order
-from tester.instructor.matrix.schedule_comparison import compare
 from tester.parts import PARTS
 from tests.harness.conftest import ROOT
 from tests.harness.solutions import plant_mutant
@@ -298,55 +295,15 @@ def test_a_run_has_its_time_however_busy_the_machine_is():
                 pass
 
 
-def test_schedules_are_compared_on_the_same_mistakes_and_seeds(two_tests, tmp_path):
-    names = ["double-vote", "leader-by-plurality"]
-    few = only(tmp_path, *names)
-    command = [few, "--schedules", "--runs", "2", "--json", "out.json", "--out", "out.md"]
-    assert command_line(*command).exit_code == 0
-    assert {(line["solution"], line["schedule"]) for line in kept()} == set(itertools.product(names, SCHEDULES))
-    rows = json.loads(Path("out.json").read_text())["schedules"]
-    assert [row["schedule"] for row in rows] == list(SCHEDULES)
-    for row in rows:
-        firsts = [line for line in kept() if line["schedule"] == row["schedule"]]
-        assert row["cpu_s"] == pytest.approx(sum(line["cpu_s"] for line in firsts), abs=0.06)
-        assert row["mean_runs"] == len(firsts) / 2
-        assert row["caught"] == sum("verdict" in line for line in firsts)
-    page = Path("out.md").read_text()
-    assert "## The schedules compared" in page
-    assert "`tester mutants --runs 2 --folder few --schedules --no-reports`" in page
-    assert all(f"| {name} | " in page for name in SCHEDULES)
+def test_each_schedule_has_its_own_runs_and_the_page_names_it(monkeypatch, tmp_path):
+    answer_with(monkeypatch, lambda task: Result(verdict=NO if task.schedule == "pct" else None))
+    few = only(tmp_path, "double-vote")
 
-    before = len(kept())
-    assert command_line("double-vote", few, "--runs", "2", "--schedule", "pct", "--out", "pct.md").exit_code == 0
-    assert len(kept()) == before, "that was known"
-    assert (
-        "`tester mutants double-vote --runs 2 --schedule pct --folder few --no-reports`" in Path("pct.md").read_text()
-    )
+    assert command_line(few, "--runs", "1").exit_code == 1
+    assert command_line(few, "--runs", "1", "--schedule", "pct", "--out", "pct.md").exit_code == 0
 
-
-def test_what_only_one_schedule_finds_and_what_it_finds_much_sooner():
-    known = [mutants.load(path) for path in MUTANTS[:3]]
-
-    def findings(schedule: str, *seeds: int) -> list[MutantResult]:
-        """Of the first three mistakes, caught under these seeds; 0: not at all."""
-        found = []
-        for mutant, seed in zip(known, seeds, strict=True):
-            trials = [
-                StoredRun("x", each, verdict=NO if each == seed else None, cpu_s=0.5)
-                for each in range(1, (seed or 20) + 1)
-            ]
-            found.append(MutantResult(mutant, 20, False, trials, {}, schedule))
-        return found
-
-    compared = {"mix": (1, 1, 1), "uniform": (8, 0, 1), "swarm": (2, 5, 1), "pct": (9, 0, 4)}
-    rows = {row.schedule: row for row in compare({name: findings(name, *seeds) for name, seeds in compared.items()})}
-    names = [mutant.name for mutant in known]
-    assert (rows["swarm"].only, rows["swarm"].sooner) == ([names[1]], [names[0]])
-    for name in ("mix", "uniform", "pct"):
-        assert (rows[name].only, rows[name].sooner) == ([], [])
-    uniform = rows["uniform"]
-    assert (uniform.at_once, uniform.caught, uniform.mistakes) == (1, 2, 3)
-    assert (uniform.mean_runs, uniform.median_runs, uniform.cpu_s) == (9.7, 8, 14.5)
+    assert {line["schedule"] for line in kept()} == {Options.schedule, "pct"}
+    assert " --runs 1 --schedule pct --folder few --no-reports`" in Path("pct.md").read_text()
 
 
 @pytest.mark.parametrize(
