@@ -20,11 +20,11 @@ import typer
 
 from tester.clusters.run import Options
 from tester.instructor import correct_designs, mutants
-from tester.instructor.matrix.report_figures import faulty_lines
 from tester.instructor.planted_changes import Planted
 from tester.judge.trace.source_lines import SourceLines
 from tester.tools.dialogues.command import RAFT_PARTS, RUNS
 from tester.tools.dialogues.search import Finding, Search
+from tests.tools.matrix.report_figures import faulty_lines
 
 ROOT = Path(__file__).parent.parent
 

@@ -18,13 +18,13 @@ from tester.course.rules.grading_options import graded_here
 from tester.course.rules.run_counts import FULL_RUNS, run_count
 from tester.engine.interrupts import STOPPED
 from tester.instructor import mutants
-from tester.instructor.matrix.kept_results import Known, Results
-from tester.instructor.matrix.kill_matrix import RESULTS, chosen_mutants, describe_catch
-from tester.instructor.matrix.mutant_result import MutantResult
-from tester.instructor.matrix.planned_runs import PlannedRuns, key_of, keys_of_tests
-from tester.instructor.matrix.run_missing import run_missing
 from tester.instructor.mutants import Mutant
 from tester.parts import ELECTIVE, PARTS
+from tests.tools.matrix.kept_results import Known, Results
+from tests.tools.matrix.mutant_result import MutantResult
+from tests.tools.matrix.planned_runs import PlannedRuns, key_of, keys_of_tests
+from tests.tools.matrix.run_missing import run_missing
+from tests.tools.mutants import RESULTS, chosen_mutants, describe_catch
 
 ROOT = Path(__file__).parents[1]
 SETTINGS = (3, None, 5, FULL_RUNS)

@@ -41,9 +41,9 @@ from tester.report.failures.second_run import second_run
 from tester.report.failures.short_report import short_report
 from tester.report.story.listing import listing_of
 from tester.report.timeline.sequence_diagram import listing_lines
-from tester.report.timeline.terminal_svg import svg
 from tester.tools.shrink.delta_debugging import parse_budget
 from tester.tools.shrink.run import shrink_run
+from tests.tools.terminal_svg import svg
 
 __all__ = ["DOCS", "WIDTH", "Story", "load_stories", "made_files", "plant", "test_of"]
 

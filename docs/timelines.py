@@ -24,11 +24,11 @@ from tester.clusters.run import Options, Run
 from tester.engine.attempt import Attempt, attempt
 from tester.engine.graded import graded_test
 from tester.instructor import mutants
-from tester.instructor.gallery.entries import load_entries
 from tester.report.failures.evidence import Evidence
 from tester.report.failures.folder import write_run
 from tester.report.failures.report import Report
 from tester.tools.shrink.shrunk_run_file import ShrunkRun
+from tests.tools.gallery.entries import load_entries
 
 __all__ = ["GALLERY", "names", "write"]
 

@@ -17,8 +17,8 @@ from rich.text import Text
 from tester.engine.graded import graded_test
 from tester.engine.pytest_command import start_pytest
 from tester.instructor import mutants
-from tester.instructor.matrix.report_figures import COLUMNS, printed_report
-from tester.report.timeline.terminal_svg import svg
+from tests.tools.matrix.report_figures import COLUMNS, printed_report
+from tests.tools.terminal_svg import svg
 
 __all__ = ["FILE", "MISTAKE", "SEED", "TEST", "picture"]
 

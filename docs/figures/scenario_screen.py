@@ -16,9 +16,9 @@ import pytest
 from rich.text import Text
 
 from tester.cli import app
-from tester.report.timeline.terminal_svg import svg
 from tester.scenario import screen
 from tester.tools.scenario import command
+from tests.tools.terminal_svg import svg
 
 __all__ = ["FILE", "picture"]
 

@@ -10,7 +10,6 @@ from unittest import mock
 from tester.base.terminal_excerpt import excerpt
 from tester.engine.graded import graded_test
 from tester.engine.run_spec import RunSpec
-from tester.instructor.matrix.report_figures import COLUMNS
 from tester.instructor.mutants import Mutant
 from tester.plugin.report import Explained, _notes
 from tester.report.failures.evidence import Evidence
@@ -20,6 +19,7 @@ from tester.report.failures.report_text import report_text
 from tester.report.failures.short_report import short_report
 from tester.report.omissions import STRICT
 from tests.harness.saved_failures import ROOT, SOLUTION, Case, SavedFailure
+from tests.tools.matrix.report_figures import COLUMNS
 
 _ONLY_THESE_VARIABLES = mock.patch.dict(os.environ, {"COLUMNS": str(COLUMNS), STRICT: "1"}, clear=True)
 """Makes the texts the same in every terminal, and raises an error in a report instead of omitting a section."""

@@ -4,9 +4,9 @@ import pytest
 
 from benchmarks.mutant_reports import Measured, comparison, measure
 from tester.instructor import mutants
-from tester.instructor.matrix.report_figures import faulty_lines
 from tests.harness.conftest import ROOT
 from tests.harness.verdicts import golden
+from tests.tools.matrix.report_figures import faulty_lines
 
 
 @pytest.mark.parametrize(("number", "citation"), [(1, "first call"), (2, "cited"), (None, "MISSED")])

@@ -16,9 +16,9 @@ from tester.course.rules.grading_options import ENTRIES, suite_digest
 from tester.engine import code_fingerprint as fingerprint
 from tester.engine.canonical_code import canonical
 from tester.engine.deciding_code import LEFT_OUT, Source, deciding_code, is_left_out, modules_named, own_sources
-from tester.instructor.matrix.planned_runs import WORKER
 from tests.harness.conftest import ROOT
 from tests.harness.solutions import plant_mutant
+from tests.tools.matrix.planned_runs import WORKER
 
 OTHER_PYTHONS = [path for path in sorted(ROOT.glob(".venv*/bin/python")) if path.parents[1] != Path(sys.prefix)]
 # CI installs the other versions after the quick tier, so the tests that need them are in the slow tier.
@@ -259,7 +259,7 @@ from tester.course.rules import grading_options
 from tester.course.runs import worker
 from tester.course.runs.jobs_and_outcomes import Job
 from tester.course.runs.run_jobs import outcome_of
-from tester.instructor.matrix import worker as matrix_worker
+from tests.tools.matrix import worker as matrix_worker
 from tester.course.runs.jobs_and_outcomes import Task
 from tester.parts import PARTS
 

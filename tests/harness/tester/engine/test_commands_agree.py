@@ -17,10 +17,10 @@ from tester.course.runs.jobs_and_outcomes import Job, Task
 from tester.course.runs.run_jobs import outcome_of
 from tester.course.runs.worker import answer_of
 from tester.engine.graded import graded_tests
-from tester.instructor.matrix import worker as matrix_worker
 from tester.report.failures.folder import FOLDER, kept
 from tests.harness.own_pytest import run_in_process, run_tester
 from tests.harness.sandboxed import sandboxed_run
+from tests.tools.matrix import worker as matrix_worker
 
 SERVER = """
 from labrpc import rpc

@@ -16,12 +16,12 @@ import pytest
 
 from tester.engine.pytest_command import start_pytest
 from tester.instructor import mutants
-from tester.instructor.matrix.report_figures import COLUMNS
 from tester.parts import PARTS
 from tests.harness.own_pytest import outside_of_pytest
 from tests.harness.rebuilt_reports import RebuiltReport, case_of_mutant, with_relative_paths
 from tests.harness.saved_failures import ROOT, SOLUTION, Case, saved_failure
 from tests.harness.verdicts import golden_whole_file
+from tests.tools.matrix.report_figures import COLUMNS
 
 HERE = Path(__file__).parent
 

@@ -36,10 +36,10 @@ from tester.judge.trace.journal_reader import read
 from tester.report.story.events import Kind, Shape
 from tester.report.story.listing import LAST_EVENTS, listing_of
 from tester.report.timeline.sequence_diagram import listing_lines
-from tester.report.timeline.terminal_svg import svg
 from tests.harness.journals import MS
 from tests.harness.tester.report.story.made_up_runs import told
 from tests.harness.verdicts import golden
+from tests.tools.terminal_svg import svg
 
 
 def booted(*hosts: str) -> list[Any]:

@@ -12,10 +12,10 @@ from typer.testing import CliRunner, Result
 from labrpc.errors import UsageError
 from tester.cli import app
 from tester.instructor import mutants
-from tester.instructor.gallery import make_gallery
-from tester.instructor.gallery.entries import load_entries
 from tests.harness.conftest import ROOT
 from tests.harness.solutions import attempt, plant_mutant
+from tests.tools.gallery import make_gallery
+from tests.tools.gallery.entries import load_entries
 
 GALLERY = ROOT / "docs" / "gallery"
 MUTANTS = ROOT / "tests" / "mutants"

@@ -29,13 +29,13 @@ from tester.engine.interrupts import STOPPED
 from tester.engine.run_spec import RunSpec
 from tester.instructor import correct_designs
 from tester.instructor.correct_designs import REFERENCE, Variant
-from tester.instructor.markdown import markdown_table
-from tester.instructor.matrix.kept_results import Known, Results, StoredRun
-from tester.instructor.matrix.kill_matrix import Fresh, Page, Runs, Schedule, Workers, check_arguments, command_words
-from tester.instructor.matrix.measurement import Measurement
-from tester.instructor.matrix.planned_runs import PlannedRuns, key_of, keys_of_tests, order
-from tester.instructor.matrix.run_missing import run_missing
 from tester.parts import PARTS
+from tests.tools.markdown import markdown_table
+from tests.tools.matrix.kept_results import Known, Results, StoredRun
+from tests.tools.matrix.measurement import Measurement
+from tests.tools.matrix.planned_runs import PlannedRuns, key_of, keys_of_tests, order
+from tests.tools.matrix.run_missing import run_missing
+from tests.tools.mutants import Fresh, Page, Runs, Schedule, Workers, check_arguments, command_words
 
 __all__ = ["FalseAlarmsRequest", "false_alarms", "register"]
 

@@ -21,15 +21,15 @@ from tester.course.commands import as_command, say, say_stopped
 from tester.engine.graded import graded_tests
 from tester.engine.interrupts import STOPPED
 from tester.instructor import mutants
-from tester.instructor.matrix.kept_results import Known, Results
-from tester.instructor.matrix.measure_reports import with_reports
-from tester.instructor.matrix.measurement import Measurement
-from tester.instructor.matrix.mutant_result import MutantResult
-from tester.instructor.matrix.mutants_page import SURVIVES, page, rates, report_summaries, table
-from tester.instructor.matrix.planned_runs import PlannedRuns, key_of, keys_of_tests, order
-from tester.instructor.matrix.run_missing import CONTINUES, run_missing
 from tester.instructor.mutants import Mutant
 from tester.parts import PARTS
+from tests.tools.matrix.kept_results import Known, Results
+from tests.tools.matrix.measure_reports import with_reports
+from tests.tools.matrix.measurement import Measurement
+from tests.tools.matrix.mutant_result import MutantResult
+from tests.tools.matrix.mutants_page import SURVIVES, page, rates, report_summaries, table
+from tests.tools.matrix.planned_runs import PlannedRuns, key_of, keys_of_tests, order
+from tests.tools.matrix.run_missing import CONTINUES, run_missing
 
 __all__ = [
     "RESULTS",

@@ -22,18 +22,19 @@ from labrpc.errors import HarnessError, UsageError
 from tester.cli import app
 from tester.clusters.run import Options
 from tester.engine import interrupts, progress_line
-from tester.engine.first import first
 from tester.engine.graded import graded_tests
 from tester.engine.result import Result
 from tester.instructor import mutants
-from tester.instructor.matrix import kill_matrix, measure_reports
-from tester.instructor.matrix.kept_results import Results, StoredRun
-from tester.instructor.matrix.planned_runs import PlannedRuns, key_of, order
 from tester.parts import PARTS
 from tests.harness.conftest import ROOT
 from tests.harness.solutions import plant_mutant
-from tests.harness.tester.instructor.matrix.matrix_workers import answer_with, run_in_process
+from tests.harness.tools.matrix_workers import answer_with, run_in_process
 from tests.harness.verdicts import golden
+from tests.tools import mutants as tool
+from tests.tools.first import first
+from tests.tools.matrix import measure_reports
+from tests.tools.matrix.kept_results import Results, StoredRun
+from tests.tools.matrix.planned_runs import PlannedRuns, key_of, order
 
 FOLDER = ROOT / mutants.FOLDER
 MUTANTS = sorted(FOLDER.glob("*.toml"))
@@ -62,7 +63,7 @@ def folder(tmp_path, monkeypatch) -> Path:
 def two_tests(monkeypatch, tmp_path) -> list[str]:
     """Runs are made in this process, and part 2A has two tests. The second catches double-vote under every seed."""
     names = ["test_initial_election", "test_many_elections"]
-    monkeypatch.setattr(kill_matrix, "graded_tests", lambda part: [t for t in graded_tests(part) if t.name in names])
+    monkeypatch.setattr(tool, "graded_tests", lambda part: [t for t in graded_tests(part) if t.name in names])
     run_in_process(monkeypatch, tmp_path)
     return names
 

@@ -23,8 +23,8 @@ from tester.course.runs.jobs_and_outcomes import Job
 from tester.course.runs.worker_pool import Limits, LocalPool, Lost, Task, Worker
 from tester.engine import code_fingerprint as fingerprint
 from tester.engine.progress_line import ProgressLine
-from tester.instructor.matrix.kept_results import Known, Results, StoredRun
-from tester.instructor.matrix.planned_runs import WORKER, PlannedRuns, key_of, keys_of_tests
+from tests.tools.matrix.kept_results import Known, Results, StoredRun
+from tests.tools.matrix.planned_runs import WORKER, PlannedRuns, key_of, keys_of_tests
 
 __all__ = ["CONTINUES", "run_missing"]
 

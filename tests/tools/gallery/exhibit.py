@@ -15,9 +15,7 @@ from labrpc.base.verdict import Verdict
 from labrpc.errors import CodeFault, StuckServer, UsageError
 from tester.clusters.run import Options, Run
 from tester.engine.attempt import Attempt, attempt
-from tester.engine.first import first
 from tester.engine.graded import GradedTest, graded_test
-from tester.instructor.gallery.entries import GalleryEntry
 from tester.instructor.mutants import Mutant
 from tester.report.failures.evidence import Evidence
 from tester.report.failures.report import Report
@@ -28,6 +26,8 @@ from tester.report.timeline.sequence_diagram import diagram_lines
 from tester.tools.shrink.delta_debugging import parse_budget
 from tester.tools.shrink.run import shrink_run
 from tester.tools.shrink.shrunk_run_file import ShrunkRun
+from tests.tools.first import first
+from tests.tools.gallery.entries import GalleryEntry
 
 __all__ = ["SEEDS", "WIDTH", "Exhibit", "Progress", "catch", "replay"]
 

@@ -18,9 +18,9 @@ from labrpc.storage.files import replacing
 from tester.engine.deciding_code import own_sources
 from tester.engine.graded import graded_test
 from tester.engine.progress_line import ProgressLine
-from tester.instructor.matrix.mutant_result import MutantResult
-from tester.instructor.matrix.planned_runs import keys_of_tests
-from tester.instructor.matrix.report_figures import ReportFigures, figures_of, printed_report
+from tests.tools.matrix.mutant_result import MutantResult
+from tests.tools.matrix.planned_runs import keys_of_tests
+from tests.tools.matrix.report_figures import ReportFigures, figures_of, printed_report
 
 __all__ = ["with_reports"]
 

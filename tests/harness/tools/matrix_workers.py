@@ -11,7 +11,7 @@ import pytest
 
 from tester.course.runs.jobs_and_outcomes import Task
 from tester.engine.result import Result
-from tester.instructor.matrix import run_missing, worker
+from tests.tools.matrix import run_missing, worker
 
 
 def run_in_process(monkeypatch: pytest.MonkeyPatch, folder: Path) -> None:

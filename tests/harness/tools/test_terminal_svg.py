@@ -7,7 +7,7 @@ from xml.etree import ElementTree
 import pytest
 from rich.text import Text
 
-from tester.report.timeline.terminal_svg import svg
+from tests.tools.terminal_svg import svg
 
 
 def drawn(tag: str, *lines: Text) -> list[ElementTree.Element]:

@@ -10,10 +10,10 @@ from msgspec import to_builtins
 
 from labrpc.base.verdict import Verdict
 from tester.clusters.run import Options
-from tester.instructor.matrix.kept_results import Known, StoredRun
-from tester.instructor.matrix.planned_runs import PlannedRuns
-from tester.instructor.matrix.report_figures import ReportFigures
 from tester.instructor.mutants import Mutant
+from tests.tools.matrix.kept_results import Known, StoredRun
+from tests.tools.matrix.planned_runs import PlannedRuns
+from tests.tools.matrix.report_figures import ReportFigures
 
 __all__ = ["Catch", "MutantResult"]
 

@@ -16,12 +16,12 @@ from labrpc.errors import HarnessError, UsageError
 from tester.course.commands import on_os_error, say
 from tester.engine.progress_line import ProgressLine
 from tester.instructor import mutants
-from tester.instructor.gallery.entries import GalleryEntry, chosen, load_entries
-from tester.instructor.gallery.exhibit import Exhibit, Progress, catch, replay
-from tester.instructor.gallery.pages import INDEX, index, pages
 from tester.instructor.mutants import Mutant
 from tester.tools.shrink.run import CannotShrink
 from tester.tools.shrink.shrunk_run_file import ShrunkRun
+from tests.tools.gallery.entries import GalleryEntry, chosen, load_entries
+from tests.tools.gallery.exhibit import Exhibit, Progress, catch, replay
+from tests.tools.gallery.pages import INDEX, index, pages
 
 __all__ = ["FOLDER", "make_gallery", "register"]
 

@@ -19,13 +19,14 @@ from tester.engine.graded import graded_tests
 from tester.engine.result import Result
 from tester.instructor import correct_designs
 from tester.instructor.correct_designs import Variant
-from tester.instructor.matrix import false_alarms, run_missing
-from tester.instructor.matrix.kept_results import Results, StoredRun
-from tester.instructor.matrix.measurement import Measurement
-from tester.instructor.matrix.planned_runs import keys_of_tests
 from tester.judge.elections import ONE_VOTE
 from tests.harness.conftest import ROOT
-from tests.harness.tester.instructor.matrix.matrix_workers import answer_with, run_in_process
+from tests.harness.tools.matrix_workers import answer_with, run_in_process
+from tests.tools import false_alarms
+from tests.tools.matrix import run_missing
+from tests.tools.matrix.kept_results import Results, StoredRun
+from tests.tools.matrix.measurement import Measurement
+from tests.tools.matrix.planned_runs import keys_of_tests
 
 RUNS = Path(".raftlab") / "false-alarms" / "runs.jsonl"
 

@@ -11,12 +11,12 @@ from tester.base.material import material_root
 from tester.clusters.run import Options
 from tester.engine import code_fingerprint as fingerprint
 from tester.engine.graded import graded_parts, graded_tests
-from tester.instructor.matrix.kept_results import Known, StoredRun, Subject
 from tester.instructor.planted_changes import Planted
+from tests.tools.matrix.kept_results import Known, StoredRun, Subject
 
 __all__ = ["WORKER", "Group", "PlannedRuns", "key_of", "keys_of_tests", "order"]
 
-WORKER = "tester.instructor.matrix.worker"
+WORKER = "tests.tools.matrix.worker"
 """The module that the worker processes run."""
 
 P = TypeVar("P", bound=Planted)

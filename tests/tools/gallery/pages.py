@@ -6,11 +6,11 @@ import re
 import textwrap
 from collections.abc import Sequence
 
-from tester.instructor.gallery.exhibit import WIDTH, Exhibit
-from tester.instructor.markdown import escaped
 from tester.instructor.mutants import Mutant
 from tester.report.failures.report_sections import title_line
-from tester.report.timeline.terminal_svg import svg
+from tests.tools.gallery.exhibit import WIDTH, Exhibit
+from tests.tools.markdown import escaped
+from tests.tools.terminal_svg import svg
 
 __all__ = ["INDEX", "index", "pages"]
 

@@ -10,11 +10,11 @@ from collections.abc import Sequence
 from rich.table import Table
 from rich.text import Text
 
-from tester.instructor.markdown import escaped, markdown_table
-from tester.instructor.matrix.measurement import Measurement
-from tester.instructor.matrix.mutant_result import MutantResult
-from tester.instructor.matrix.report_figures import COLUMNS, ReportSummary
 from tester.parts import PARTS
+from tests.tools.markdown import escaped, markdown_table
+from tests.tools.matrix.measurement import Measurement
+from tests.tools.matrix.mutant_result import MutantResult
+from tests.tools.matrix.report_figures import COLUMNS, ReportSummary
 
 __all__ = ["SURVIVES", "page", "rates", "report_summaries", "table"]
 
