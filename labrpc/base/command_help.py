@@ -10,7 +10,7 @@ from typing import Any
 
 from typer.core import TyperGroup
 
-__all__ = ["PlainFlagsGroup"]
+__all__ = ["PlainFlagsGroup", "hide_values_of_flags"]
 
 
 class PlainFlagsGroup(TyperGroup):
@@ -20,13 +20,13 @@ class PlainFlagsGroup(TyperGroup):
     """
 
     def parse_args(self, ctx: Any, args: list[str]) -> list[str]:
-        _hide_values_of_flags(self, ctx)
+        hide_values_of_flags(self, ctx)
         return super().parse_args(ctx, args)
 
 
-def _hide_values_of_flags(command: Any, context: Any) -> None:
+def hide_values_of_flags(command: Any, context: Any) -> None:
     for parameter in command.get_params(context):  # unlike `command.params`, this includes --help
         if getattr(parameter, "is_flag", False):
             parameter.metavar = ""
     for subcommand in getattr(command, "commands", {}).values():
-        _hide_values_of_flags(subcommand, context)
+        hide_values_of_flags(subcommand, context)

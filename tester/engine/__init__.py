@@ -1,4 +1,4 @@
-"""Runs tests for pytest, gradings, hunts, shrinking and the kill matrix.
+"""Runs tests for pytest, gradings, hunts and shrinking.
 
     RunSpec --execute--> Attempt, with its Run and its Status --> Result, which can be sent and stored
 

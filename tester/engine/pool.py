@@ -1,4 +1,4 @@
-"""Worker processes on this machine, for gradings, hunts and the kill matrix. Each does one task at a time.
+"""Worker processes on this machine, for gradings and hunts. Each does one task at a time.
 
     in_parallel --> WorkerProcess.ask --task--> a process that calls `serve` --heartbeats, then the answer-->
 

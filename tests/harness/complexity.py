@@ -26,7 +26,7 @@ MARK = "# Complex on purpose: "
 
 INTRICATE = 10
 MOST_INTRICATE_SHARE = 0.08
-KEPT_PLAIN = ("tester/report", "tester/instructor")
+KEPT_PLAIN = ("tester/report", "tester/instructor", "tests/tools")
 """The folders whose functions tend to gain an `if` for each bug. Only a small share may be above `INTRICATE`."""
 
 _ROOT = Path(__file__).parents[2]

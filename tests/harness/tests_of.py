@@ -38,8 +38,9 @@ _ELSEWHERE = {
     "CONTRIBUTING.md": ["harness/docs"],
     "README.md": ["harness/docs"],
     "tests/correct": ["harness/tester/instructor/test_correct_designs.py"],
-    "tests/mutants": ["harness/tester/instructor/test_planted_changes.py", "harness/tester/instructor/matrix"],
+    "tests/mutants": ["harness/tester/instructor/test_planted_changes.py", "harness/tools/test_mutants.py"],
     "tests/safe_changes": ["harness/tester/judge/test_safe_changes.py"],
+    "tests/tools": ["harness/tools"],
 }
 """Patterns below tests/, for code that the tests run without importing it, such as the code that runs on hosts."""
 

@@ -1,4 +1,4 @@
-"""`tester false-alarms`: runs the graded tests on correct solutions, where every failure is a false positive.
+"""Runs the graded tests on correct solutions, where every failure is a false positive.
 
     the reference, tests/correct --> worker processes run tests × seeds --> cache in .raftlab/false-alarms
                                                                                 |
@@ -33,11 +33,12 @@ from tester.parts import PARTS
 from tests.tools.markdown import markdown_table
 from tests.tools.matrix.kept_results import Known, Results, StoredRun
 from tests.tools.matrix.measurement import Measurement
+from tests.tools.matrix.options import Fresh, Page, Runs, Schedule, Workers, check_arguments, command_words
 from tests.tools.matrix.planned_runs import PlannedRuns, key_of, keys_of_tests, order
 from tests.tools.matrix.run_missing import run_missing
-from tests.tools.mutants import Fresh, Page, Runs, Schedule, Workers, check_arguments, command_words
+from tests.tools.program import app_of, run
 
-__all__ = ["FalseAlarmsRequest", "false_alarms", "register"]
+__all__ = ["app"]
 
 
 @dataclass(frozen=True)
@@ -54,7 +55,7 @@ class FalseAlarmsRequest:
 
     For example, to test the solution in tests/correct/batching on part 2B:
 
-      tester false-alarms batching --part 2B --runs 100
+      python -m tests.tools.false_alarms batching --part 2B --runs 100
     """
 
     names: Annotated[
@@ -76,14 +77,6 @@ class FalseAlarmsRequest:
     fresh: Fresh = False
     out: Page = None
     schedule: Schedule = Options.schedule
-
-
-def register(app: typer.Typer) -> None:
-    app.command(
-        "false-alarms",
-        epilog="Exit codes: 0 if all runs passed, 1 if a correct solution failed a test, 2 for a usage error, 3 "
-        "for an internal error of raftlab, and 130 after Ctrl-C.",
-    )(as_command(FalseAlarmsRequest, false_alarms))
 
 
 _KEPT = Path(".raftlab") / "false-alarms"
@@ -149,7 +142,7 @@ def false_alarms(out: Console, err: Console, request: FalseAlarmsRequest) -> int
     root = reference_root()
     designs = {variant.name: variant for variant in correct_designs.load_all(root)}
     chosen = _chosen(designs, names)
-    measurement = Measurement.here(root, command_words("false-alarms", names, parts, request.runs, request.schedule))
+    measurement = Measurement.here(root, command_words("false_alarms", names, parts, request.runs, request.schedule))
     # All designs have a key, not only the chosen ones, because the table and the page include earlier results.
     keys = {(name, request.schedule): key_of(variant, root) for name, variant in designs.items()}
     plans = list(_plans(chosen, parts or list(PARTS), request.runs, request.schedule))
@@ -187,9 +180,9 @@ def _report(
     failed = list(_failed(tallies))
     for name, trial in failed:
         solution = None if name == REFERENCE else designs[name].plant(reference_root(), _KEPT / name)
-        run = RunSpec(trial.test, trial.seed, Options(solution=solution, schedule=request.schedule))
+        spec = RunSpec(trial.test, trial.seed, Options(solution=solution, schedule=request.schedule))
         say(out, f"{name}: {trial.verdict}", "bold red")
-        say(out, f"    {run.command()}")
+        say(out, f"    {spec.command()}")
     return 1 if failed else 0
 
 
@@ -283,3 +276,13 @@ def _page(designs: Mapping[str, Variant], tallies: Mapping[str, Mapping[str, _Ta
     return _PAGE.format(
         verdict=verdict, seeds=seeds, solutions=solutions, lacks=lacks, measurement=measurement.markdown()
     )
+
+
+app = app_of(
+    as_command(FalseAlarmsRequest, false_alarms),
+    epilog="Exit codes: 0 if all runs passed, 1 if a correct solution failed a test, 2 for a usage error, 3 "
+    "for an internal error of raftlab, and 130 after Ctrl-C.",
+)
+
+if __name__ == "__main__":
+    run(app)

@@ -1,9 +1,8 @@
-"""`tester mutants`: runs the graded tests on mutants, and shows which tests catch which."""
+"""Runs the graded tests on mutants, and shows which tests catch which."""
 
 from __future__ import annotations
 
 import json
-import os
 import statistics
 from collections.abc import Sequence
 from dataclasses import dataclass
@@ -15,7 +14,6 @@ from rich.console import Console
 
 from labrpc.base.output_paths import DASH_HELP, STDOUT, check_one_stdout, output_path, write_output
 from labrpc.errors import UsageError
-from labrpc.simulation.disturbance import check_schedule
 from tester.clusters.run import Options, reference_root
 from tester.course.commands import as_command, say, say_stopped
 from tester.engine.graded import graded_tests
@@ -28,47 +26,12 @@ from tests.tools.matrix.measure_reports import with_reports
 from tests.tools.matrix.measurement import Measurement
 from tests.tools.matrix.mutant_result import MutantResult
 from tests.tools.matrix.mutants_page import SURVIVES, page, rates, report_summaries, table
+from tests.tools.matrix.options import Fresh, Page, Runs, Schedule, Workers, check_arguments, command_words
 from tests.tools.matrix.planned_runs import PlannedRuns, key_of, keys_of_tests, order
 from tests.tools.matrix.run_missing import CONTINUES, run_missing
+from tests.tools.program import app_of, run
 
-__all__ = [
-    "RESULTS",
-    "Fresh",
-    "MutantsRequest",
-    "Page",
-    "Runs",
-    "Schedule",
-    "Workers",
-    "check_arguments",
-    "chosen_mutants",
-    "command_words",
-    "describe_catch",
-    "kill_matrix",
-    "register",
-]
-
-# Options that other commands have, too.
-Runs = Annotated[
-    int,
-    typer.Option(min=1, help="How many times to run each test. The runs use the seeds 1, 2, 3 and so on.", metavar="N"),
-]
-Workers = Annotated[int, typer.Option("--workers", "-n", min=1, help="The number of worker processes.", metavar="N")]
-Fresh = Annotated[bool, typer.Option("--fresh", help="Ignore cached results and run every test again.")]
-Page = Annotated[
-    Path | None,
-    typer.Option(
-        parser=output_path, help=f"Write the results to this file as a Markdown page. {DASH_HELP}", show_default=False
-    ),
-]
-Folder = Annotated[Path | None, typer.Option(help="The folder that holds the mutants.", show_default="tests/mutants")]
-Schedule = Annotated[
-    str,
-    typer.Option(
-        help="How the simulator interrupts threads and disturbs the disks and the network. uniform pauses threads at "
-        "random intervals. swarm switches each kind of disturbance on or off at random. pct runs threads by random "
-        "priorities. mix lets the seed choose one of these three. none never interrupts a thread."
-    ),
-]
+__all__ = ["RESULTS", "app", "chosen_mutants", "describe_catch"]
 
 
 @dataclass(frozen=True)
@@ -94,7 +57,7 @@ class MutantsRequest:
     shows which tests of part 2A detect this bug, and with how many of the 40
     seeds they detect it:
 
-      tester mutants double-vote --runs 40 --full
+      python -m tests.tools.mutants double-vote --runs 40 --full
     """
 
     names: Annotated[
@@ -137,20 +100,13 @@ class MutantsRequest:
         ),
     ] = None
     out: Page = None
-    folder: Folder = None
+    folder: Annotated[
+        Path | None, typer.Option(help="The folder that holds the mutants.", show_default="tests/mutants")
+    ] = None
     schedule: Schedule = Options.schedule
     no_reports: Annotated[
         bool, typer.Option("--no-reports", help="Do not measure how useful the failure reports are.")
     ] = False
-
-
-def register(app: typer.Typer) -> None:
-    app.command(
-        "mutants",
-        epilog="Exit codes: 0 if no mutant survived unexpectedly, 1 if a mutant survived although its file does not "
-        "say that it is expected to, 2 for a usage error, 3 for an internal error of raftlab, and 130 after "
-        "Ctrl-C.",
-    )(as_command(MutantsRequest, kill_matrix))
 
 
 RESULTS = Path(".raftlab") / "mutants" / "runs.jsonl"
@@ -238,39 +194,10 @@ def _conclude(out: Console, findings: Sequence[MutantResult], runs: int) -> int:
     return 1
 
 
-def check_arguments(parts: Sequence[str], schedule: str, *files: Path | None) -> None:
-    """Checks arguments before anything runs.
-
-    Raises:
-        UsageError: there is no such part or schedule, or a file cannot be written.
-    """
-    check_schedule(schedule)
-    for part in parts:
-        if part not in PARTS:
-            raise UsageError(f"there is no part {part}; there are {', '.join(PARTS)}")
-    for file in files:
-        if file is None or file == STDOUT:
-            continue
-        if not file.parent.is_dir():
-            raise UsageError(f"{file} cannot be written: {file.parent} is not a folder")
-        if file.is_dir() or not os.access(file if file.exists() else file.parent, os.W_OK):
-            raise UsageError(f"{file} cannot be written: it is a folder, or write-protected")
-
-
-def command_words(command: str, names: Sequence[str], parts: Sequence[str], runs: int, schedule: str) -> list[str]:
-    """Returns a command line as a list of words, such as `tester mutants double-vote --part 2A --runs 20`."""
-    return [
-        *("tester", command, *names),
-        *(word for part in parts for word in ("--part", part)),
-        *("--runs", str(runs)),
-        *(("--schedule", schedule) if schedule != Options.schedule else ()),
-    ]
-
-
 def chosen_mutants(folder: Path, names: Sequence[str], parts: Sequence[str]) -> list[Mutant]:
     """Loads the mutants in `folder` that match `names` and `parts`, sorted by part. An empty filter matches all."""
     if not folder.is_dir():
-        raise UsageError(f"this command needs a checkout of the project: there is no {folder}")
+        raise UsageError(f"there is no folder {folder}; give --folder a folder of mutants, such as {mutants.FOLDER}")
     known = [mutants.find(folder, name) for name in dict.fromkeys(names)] or mutants.load_all(folder)
     chosen = [mutant for mutant in known if not parts or mutant.part in parts]
     if not chosen:
@@ -314,3 +241,14 @@ def _as_json(findings: Sequence[MutantResult]) -> dict[str, object]:
         "reports": {name: summary._asdict() for name, summary in report_summaries(findings).items()},
         "mutants": [finding.as_json() for finding in findings],
     }
+
+
+app = app_of(
+    as_command(MutantsRequest, kill_matrix),
+    epilog="Exit codes: 0 if no mutant survived unexpectedly, 1 if a mutant survived although its file does not "
+    "say that it is expected to, 2 for a usage error, 3 for an internal error of raftlab, and 130 after "
+    "Ctrl-C.",
+)
+
+if __name__ == "__main__":
+    run(app)

@@ -55,7 +55,7 @@ def test_help_groups_the_commands_by_user_and_gives_each_one_line(monkeypatch):
     text = CliRunner().invoke(app, ["--help"]).output
     panels = re.findall(r"─ For (\w+).*?\n(.*?)\n╰", text, re.DOTALL)
 
-    assert [users for users, _ in panels] == ["students", "students", "instructors", "maintainers"]
+    assert [users for users, _ in panels] == ["students", "students", "instructors"]
     listed = [row.split()[1] for _, rows in panels for row in rows.splitlines()]
     assert listed == [each.name for each in app.registered_commands]
 

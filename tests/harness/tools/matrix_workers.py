@@ -1,4 +1,4 @@
-"""Stand-ins for the worker processes of `tester mutants` and `tester false-alarms`, which take a second to start."""
+"""Stand-ins for the worker processes of the tools `mutants` and `false_alarms`, which take a second to start."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""`tester false-alarms`: correct designs pass, one that does not is told with its replay, and what was run is kept."""
+"""`false_alarms`: correct designs pass, one that does not is told with its replay, and what was run is kept."""
 
 from __future__ import annotations
 
@@ -14,7 +14,6 @@ from typer.testing import CliRunner
 from typer.testing import Result as CommandResult
 
 from labrpc.errors import UsageError
-from tester.cli import app
 from tester.engine.graded import graded_tests
 from tester.engine.result import Result
 from tester.instructor import correct_designs
@@ -49,7 +48,7 @@ def all_pass(monkeypatch) -> None:
 
 
 def command_line(*arguments: str) -> CommandResult:
-    return CliRunner().invoke(app, ["false-alarms", *arguments])
+    return CliRunner().invoke(false_alarms.app, arguments)
 
 
 def test_a_correct_design_passes_in_a_worker_process():
@@ -74,7 +73,7 @@ def test_the_page_tells_of_all_that_is_known(all_pass):
     assert f"in progress at the same time. | 2A | {2 * tests} |" in batching
     assert "Each test ran with 2 to 3 seeds." in page
     assert "`test_fast_backup` is not run on the solution `plain-repair`" in page
-    assert "- **Command:** `tester false-alarms reference --part 2A --runs 3`\n- **Code:** " in page
+    assert "`python -m tests.tools.false_alarms reference --part 2A --runs 3`\n- **Code:** " in page
     assert f", Python {platform.python_version()}\n" in page
 
     again = command_line("batching", "--part", "2A", "--runs", "1", "--fresh", "--out", "page.md")
@@ -132,7 +131,7 @@ def test_no_file_of_graded_tests_imports_another():
     assert [file.name for file in files if re.search(r"^\s*(from|import) .*\btest_", file.read_text(), re.M)] == []
 
 
-@pytest.mark.smoke("tester false-alarms")
+@pytest.mark.smoke
 def test_what_fails_is_told_with_the_command_that_replays_it(tmp_path, monkeypatch):
     """Of a Raft that votes twice, taken for a correct one."""
     odd = tmp_path / "odd"

@@ -10,7 +10,6 @@ import pytest
 from typer.testing import CliRunner, Result
 
 from labrpc.errors import UsageError
-from tester.cli import app
 from tester.instructor import mutants
 from tests.harness.conftest import ROOT
 from tests.harness.solutions import attempt, plant_mutant
@@ -23,7 +22,7 @@ FEW = ("double-vote", "never-maybe", "vote-not-saved")
 
 
 def command_line(*arguments: str) -> Result:
-    return CliRunner().invoke(app, arguments)
+    return CliRunner().invoke(make_gallery.app, arguments)
 
 
 @pytest.fixture
@@ -32,7 +31,7 @@ def folder(tmp_path, monkeypatch) -> Path:
     few = [entry for entry in load_entries(GALLERY / "entries.toml") if entry.mutant in FEW]
     monkeypatch.setattr(make_gallery, "load_entries", lambda _: few)
     folder = Path(shutil.copytree(GALLERY, tmp_path / "gallery"))
-    assert command_line("gallery", "--out", str(folder)).exit_code == 0
+    assert command_line("--out", str(folder)).exit_code == 0
     return folder
 
 
@@ -41,19 +40,19 @@ def folder(tmp_path, monkeypatch) -> Path:
 
 @pytest.mark.exhaustive
 def test_the_pages_are_what_the_kept_runs_show():
-    result = command_line("gallery", "--check")
+    result = command_line("--check")
     assert result.exit_code == 0, result.output
     assert "27 files are up to date" in result.output
 
 
-@pytest.mark.smoke("tester gallery")
+@pytest.mark.smoke
 def test_a_missing_page_is_written_from_its_saved_run(tmp_path, monkeypatch):
     first_entries = load_entries(GALLERY / "entries.toml")[:1]
     monkeypatch.setattr(make_gallery, "load_entries", lambda _: first_entries)
     folder = shutil.copytree(GALLERY, tmp_path / "gallery")
     (folder / "double-vote.md").unlink()
 
-    assert command_line("gallery", "double-vote", "--out", str(folder)).exit_code == 0
+    assert command_line("double-vote", "--out", str(folder)).exit_code == 0
 
     assert (folder / "double-vote.md").read_text() == (GALLERY / "double-vote.md").read_text()
 
@@ -64,14 +63,14 @@ def test_a_changed_page_is_named_and_can_be_renewed(folder):
     made = page.read_text()
     page.write_text(made.replace("voted for", "noted for"))
     (folder / "never-maybe.svg").unlink()
-    result = command_line("gallery", "--check", "--out", str(folder))
+    result = command_line("--check", "--out", str(folder))
     assert result.exit_code == 1
-    assert "double-vote.md is out of date; update it with: tester gallery" in result.output
+    assert "double-vote.md is out of date; update it with: python -m tests.tools.gallery" in result.output
     assert "never-maybe.svg is missing" in result.output
     assert len(result.output.splitlines()) == 2
-    assert command_line("gallery", "double-vote", "--out", str(folder)).exit_code == 0
+    assert command_line("double-vote", "--out", str(folder)).exit_code == 0
     assert page.read_text() == made
-    assert command_line("gallery", "double-vote", "--check", "--out", str(folder)).exit_code == 0
+    assert command_line("double-vote", "--check", "--out", str(folder)).exit_code == 0
 
 
 @pytest.mark.exhaustive
@@ -79,12 +78,13 @@ def test_a_run_that_fails_no_more_is_named_and_found_again(folder):
     kept = folder / "vote-not-saved.json"
     found = kept.read_text()
     kept.write_text(found.replace("test_persist_basic", "test_re_election"))
-    result = command_line("gallery", "--check", "vote-not-saved", "--out", str(folder))
+    result = command_line("--check", "vote-not-saved", "--out", str(folder))
     assert result.exit_code == 1
-    assert "vote-not-saved.json holds no failing run; update it with: tester gallery vote-not-saved" in result.output
-    assert command_line("gallery", "vote-not-saved", "--out", str(folder)).exit_code == 0
+    assert "vote-not-saved.json holds no failing run; update it with: " in result.output
+    assert "python -m tests.tools.gallery vote-not-saved --search" in result.output
+    assert command_line("vote-not-saved", "--out", str(folder)).exit_code == 0
     assert kept.read_text() == found, "the same seed shrinks to the same run"
-    assert command_line("gallery", "--check", "--out", str(folder)).exit_code == 0
+    assert command_line("--check", "--out", str(folder)).exit_code == 0
 
 
 def test_nothing_of_this_machine_is_on_a_page():
@@ -102,11 +102,8 @@ def test_nothing_of_this_machine_is_on_a_page():
 @pytest.mark.parametrize(
     ("arguments", "expected"),
     [
-        (["gallery", "no-such"], "no mistake no-such in the gallery; there are double-vote, "),
-        (["gallery", "--search", "--check"], "use only one of the two"),
-        (["plant", "no-such", "x"], f"there is no mutant no-such; all mutants are in {ROOT / 'tests' / 'mutants'}"),
-        (["plant", "double-votes", "x"], "did you mean double-vote"),
-        (["plant", "double-vote", __file__], f"cannot write into {__file__}: "),
+        (["no-such"], "no mistake no-such in the gallery; there are double-vote, "),
+        (["--search", "--check"], "use only one of the two"),
     ],
 )
 def test_a_mistake_of_the_user_is_told(arguments, expected):
@@ -120,7 +117,7 @@ def test_a_mutant_that_no_longer_fits_is_an_error(monkeypatch, tmp_path, folder)
     text = (changed / "double-vote.toml").read_text()
     (changed / "double-vote.toml").write_text(text.replace("before = '''", "before = '''no such line"))
     monkeypatch.setattr(mutants, "FOLDER", changed)
-    result = command_line("gallery", "--check", "--out", str(folder))
+    result = command_line("--check", "--out", str(folder))
     assert isinstance(result.exception, UsageError)
     assert "mutant double-vote to raft/raft.py" in str(result.exception)
 
@@ -138,26 +135,6 @@ def test_a_malformed_entry_is_an_error(tmp_path, entry, expected):
     file.write_text(f"[[mistake]]\n{entry}\n")
     with pytest.raises(UsageError, match=expected):
         load_entries(file)
-
-
-# ------------------------------------------------------------------ planting
-
-
-@pytest.mark.smoke("tester plant")
-def test_a_planted_mistake_is_the_reference_but_for_it(tmp_path):
-    folder = tmp_path / "planted"
-    result = command_line("plant", "double-vote", str(folder))
-    assert result.exit_code == 0
-    assert "bug: the code votes twice in a term" in result.output
-    assert (folder / "raft" / "raft.py").read_text() != (ROOT / "raft" / "raft.py").read_text()
-    assert (folder / "raft" / "log.py").read_text() == (ROOT / "raft" / "log.py").read_text()
-    again = command_line("plant", "double-vote", str(folder))
-    assert "already exists; remove it, or name another folder" in str(again.exception)
-
-
-def test_a_mistake_in_another_design_names_that_design(tmp_path):
-    result = command_line("plant", "loop-waits-for-the-service", str(tmp_path / "planted"))
-    assert "the solution coroutines with one deliberate bug" in result.output
 
 
 # ------------------------------------------------------------------ the mistakes are caught

@@ -1,4 +1,4 @@
-"""The mutants: they fit, there are enough of each part, and `tester mutants` shows that tests catch them."""
+"""The mutants: they fit, there are enough of each part, and the tool `mutants` shows that tests catch them."""
 
 from __future__ import annotations
 
@@ -19,9 +19,9 @@ from typer.testing import Result as CommandResult
 
 from labrpc.base.verdict import ASSERTION
 from labrpc.errors import HarnessError, UsageError
-from tester.cli import app
 from tester.clusters.run import Options
-from tester.engine import interrupts, progress_line
+from tester.engine import code_fingerprint, interrupts, progress_line
+from tester.engine.deciding_code import Source, own_sources
 from tester.engine.graded import graded_tests
 from tester.engine.result import Result
 from tester.instructor import mutants
@@ -32,7 +32,7 @@ from tests.harness.tools.matrix_workers import answer_with, run_in_process
 from tests.harness.verdicts import golden
 from tests.tools import mutants as tool
 from tests.tools.first import first
-from tests.tools.matrix import measure_reports
+from tests.tools.matrix import measure_reports, planned_runs
 from tests.tools.matrix.kept_results import Results, StoredRun
 from tests.tools.matrix.planned_runs import PlannedRuns, key_of, order
 
@@ -78,7 +78,7 @@ def only(tmp_path: Path, *names: str) -> str:
 
 def command_line(*arguments: str, reports: bool = False) -> CommandResult:
     options = [] if reports else ["--no-reports"]
-    return CliRunner().invoke(app, ["mutants", *arguments, *options])
+    return CliRunner().invoke(tool.app, [*arguments, *options])
 
 
 def kept() -> list[dict]:
@@ -150,13 +150,13 @@ def test_a_mutant_that_cannot_be_imported_is_not_counted_as_caught(two_tests, tm
     assert "broken cannot be imported, so no test can judge it" in str(result.exception)
 
 
-@pytest.mark.smoke("tester mutants")
+@pytest.mark.smoke
 def test_a_mutant_is_caught_in_a_worker_process_and_its_report_is_measured_once(monkeypatch):
     command = "leader-silent-at-first", "--runs", "1", "--workers", "1", "--out", "page.md", "--json", "out.json"
     result = command_line(*command, reports=True)
     assert result.exit_code == 0, result.output
     page = Path("page.md").read_text()
-    assert "- **Command:** `tester mutants leader-silent-at-first --runs 1`" in page
+    assert "- **Command:** `python -m tests.tools.mutants leader-silent-at-first --runs 1`" in page
     assert "overstates the share of bugs" in page
     assert "part 2A: 1 of 1 caught (100 %)" in result.output
     data = json.loads(Path("out.json").read_text())
@@ -231,7 +231,7 @@ def test_a_mistake_that_survives_is_named_and_is_exit_code_1(two_tests, tmp_path
     assert "says the same in other words (§5) | “None.” | 0 of 2 | **survives** |  |" in text
     assert "`test_many_elections` 2" in text
     assert str(tmp_path) not in text
-    assert "- **Command:** `tester mutants --runs 2 --folder mistakes --full --no-reports`\n- **Code:** " in text
+    assert "tests.tools.mutants --runs 2 --folder mistakes --full --no-reports`\n- **Code:** " in text
     again = command_line("--folder", str(mistakes), "--runs", "2", "--full", "--out", str(page), "--fresh")
     assert again.exit_code == 1
     assert page.read_text() == text, "the same runs make the same page"
@@ -258,7 +258,7 @@ def test_runs_end_at_the_first_catch_and_a_fuller_campaign_goes_on_from_there(mo
 
 
 def test_a_killed_campaign_goes_on_where_it_was(monkeypatch):
-    command = [sys.executable, "-m", "tester", "mutants", "double-vote", "--runs", "12", "--full"]
+    command = [sys.executable, "-m", "tests.tools.mutants", "double-vote", "--runs", "12", "--full"]
     environment = {**os.environ, "PYTHONPATH": str(ROOT)}
     with subprocess.Popen(command, env=environment, stderr=subprocess.PIPE, stdout=subprocess.PIPE) as process:
         while process.poll() is None and not (RUNS.exists() and RUNS.read_text().count("\n") >= 5):
@@ -277,7 +277,7 @@ def test_a_killed_campaign_goes_on_where_it_was(monkeypatch):
 
 @pytest.mark.exhaustive
 def test_ctrl_c_says_that_the_same_command_goes_on():
-    command = [sys.executable, "-m", "tester", "mutants", "double-vote", "--runs", "60", "--full"]
+    command = [sys.executable, "-m", "tests.tools.mutants", "double-vote", "--runs", "60", "--full"]
     environment = {**os.environ, "PYTHONPATH": str(ROOT)}
     with subprocess.Popen(command, env=environment, stderr=subprocess.PIPE, text=True) as process:
         while process.poll() is None and not (RUNS.exists() and RUNS.read_text()):
@@ -314,8 +314,9 @@ def test_each_schedule_has_its_own_runs_and_the_page_names_it(monkeypatch, tmp_p
         (["--part", "2E"], "there is no part 2E; there are 1A, 2A, 2B"),
         (["double-vote", "--part", "3A"], "none of the named mutants is of part 3A"),
         (["--json", "no/such/file"], "no/such is not a folder"),
+        (["--json", "-", "--out", "-"], "standard output"),
         (["--schedule", "often"], "--schedule often is not one of mix, uniform, swarm, pct, none"),
-        (["--folder", "nowhere"], "needs a checkout of the project: there is no nowhere"),
+        (["--folder", "nowhere"], "there is no folder nowhere"),
     ],
 )
 def test_a_mistake_of_the_user_is_told(arguments, expected):
@@ -327,7 +328,8 @@ def test_a_mistake_of_the_user_is_told(arguments, expected):
 
 def test_the_help_has_an_example():
     result = command_line("--help")
-    assert "tester mutants double-vote --runs 40 --full" in result.output
+    assert "python -m tests.tools.mutants double-vote --runs 40 --full" in result.output
+    assert "<bool>" not in result.output, "a flag takes no value"
     assert command_line("--runs", "0").exit_code == 2
 
 
@@ -360,6 +362,27 @@ def test_results_count_as_long_as_neither_the_mistake_nor_the_code_changes(tmp_p
     assert Results(file, {a_pct: "1"}).known(a_pct) == {}, "of another schedule"
     assert Results(file, {a: "2"}).known(a) == {}, "of older code"
     assert file.read_text() == ""
+
+
+def test_a_change_to_the_worker_changes_the_key(tmp_path, monkeypatch):
+    mutant = mutants.load(FOLDER / "double-vote.toml")
+    key = key_of(mutant, ROOT)
+    changed = tmp_path / "worker.py"
+    changed.write_text(planned_runs._WORKER_FILE.read_text() + "CPU_LIMIT_S = 1\n")
+    monkeypatch.setattr(planned_runs, "_WORKER_FILE", changed)
+    assert key_of(mutant, ROOT) != key
+
+
+def test_a_change_to_code_that_only_the_worker_imports_changes_the_key(monkeypatch, request):
+    """No graded test imports the module that turns a run into its result."""
+    mutant = mutants.load(FOLDER / "double-vote.toml")
+    key = key_of(mutant, ROOT)
+    sources = own_sources()
+    sources["tester.engine.result"] = Source(sources["tester.engine.result"].code + b"ADDED = 1\n")
+    monkeypatch.setattr(code_fingerprint, "own_sources", lambda: sources)
+    code_fingerprint.forget()
+    request.addfinalizer(code_fingerprint.forget)
+    assert key_of(mutant, ROOT) != key
 
 
 def test_what_a_known_catch_makes_needless_is_not_run():

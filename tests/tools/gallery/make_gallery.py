@@ -1,4 +1,4 @@
-"""`tester gallery`: writes the gallery's pages, or checks that they are up to date."""
+"""Writes the gallery's pages, or checks that they are up to date."""
 
 from __future__ import annotations
 
@@ -22,11 +22,13 @@ from tester.tools.shrink.shrunk_run_file import ShrunkRun
 from tests.tools.gallery.entries import GalleryEntry, chosen, load_entries
 from tests.tools.gallery.exhibit import Exhibit, Progress, catch, replay
 from tests.tools.gallery.pages import INDEX, index, pages
+from tests.tools.program import app_of
 
-__all__ = ["FOLDER", "make_gallery", "register"]
+__all__ = ["app"]
 
 FOLDER = Path("docs") / "gallery"
 _ENTRIES = FOLDER / "entries.toml"
+_COMMAND = "python -m tests.tools.gallery"
 
 
 def make_gallery(
@@ -98,12 +100,12 @@ def _from_new_run(entry: GalleryEntry, mutant: Mutant, solution: Path, folder: P
 
 def _compare(out: Console, folder: Path, made: dict[str, str], lost: list[str]) -> int:
     for name in lost:
-        text = f"{name}: {name}.json holds no failing run; update it with: tester gallery {name} --search"
+        text = f"{name}: {name}.json holds no failing run; update it with: {_COMMAND} {name} --search"
         say(out, text, "red")
     differ = [file for file, text in made.items() if _text(folder / file) != text]
     for file in differ:
         what = "is out of date" if (folder / file).exists() else "is missing"
-        say(out, f"{file} {what}; update it with: tester gallery", "red")
+        say(out, f"{file} {what}; update it with: {_COMMAND}", "red")
     if lost or differ:
         return 1
     say(out, f"{len(made)} files are up to date")
@@ -121,14 +123,6 @@ def _text(file: Path) -> str | None:
 def _progress(err: Console, name: str) -> Iterator[Progress]:
     with ProgressLine(err, f"{name}: replaying") as line:
         yield lambda text: line.update(f"{name}: {text}")
-
-
-def register(app: typer.Typer) -> None:
-    app.command(
-        "gallery",
-        epilog="Exit codes: 0 on success, 1 if --check found pages that are out of date, 2 for a usage error, and "
-        "3 for an internal error of raftlab.",
-    )(gallery_command)
 
 
 def gallery_command(
@@ -166,7 +160,14 @@ def gallery_command(
     After you change the reference solution, run this command and review the
     changed pages. To add a page, add an entry to entries.toml and run:
 
-      tester gallery NAME
+      python -m tests.tools.gallery NAME
     """
     out_console, err_console = Console(highlight=False), Console(stderr=True, highlight=False)
     raise typer.Exit(make_gallery(out_console, err_console, names=names or [], folder=out, search=search, check=check))
+
+
+app = app_of(
+    gallery_command,
+    epilog="Exit codes: 0 on success, 1 if --check found pages that are out of date, 2 for a usage error, and "
+    "3 for an internal error of raftlab.",
+)

@@ -38,12 +38,6 @@ downwards, each host has a lane, and `✗` marks the failure. Numbers such as `[
 the page leaves out. To practise debugging, look for the cause in the diagram before you read the explanation.
 
 The three commands at the end of a page create the mutant, repeat the original run, and repeat the shrunk run.
-
-## Updating the gallery
-
-The pages are generated from the runs that are saved in this folder's `.json` files. The explanations are in
-[entries.toml](entries.toml), and the mutants are in `tests/mutants`. To regenerate the pages, run `tester gallery`. Add
-`--search` to search for new failing runs, or `--check` to only list the pages that are out of date.
 """
 
 _MISTAKE = "With the following change, the solution {title} (see {section})."

@@ -8,5 +8,5 @@ A mutant is a correct solution (the reference, or a design in tests/correct) wit
 one part of the lab, and counts as caught if a test of that part fails under some seed. Results are cached under a hash
 of the code, so an interrupted command can resume.
 
-`false_alarms.py` uses the same workers to run the tests on correct solutions, where no test may fail.
+The tool `false_alarms` uses the same workers to run the tests on correct solutions, where no test may fail.
 """

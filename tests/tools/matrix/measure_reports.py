@@ -38,6 +38,7 @@ def with_reports(
         fresh: whether to ignore the cache and measure again.
     """
     code = [source.code for _, source in sorted(own_sources().items())]
+    code.append(Path(__file__).with_name("report_figures.py").read_bytes())
     lab = hashlib.sha256(b"\0".join(code)).hexdigest()[:16]
     kept, tests, pool, missing = _load(file), keys_of_tests(), ThreadPoolExecutor(workers), []
     try:

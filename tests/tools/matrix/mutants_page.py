@@ -1,4 +1,4 @@
-"""Renders the results of `tester mutants`: a table for the terminal, and a Markdown page for `--out`.
+"""Renders the results of the tool `mutants`: a table for the terminal, and a Markdown page for `--out`.
 
 The same results always give the same text. benchmarks/mutant_list.md is such a page.
 """

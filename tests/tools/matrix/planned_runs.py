@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import hashlib
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from pathlib import Path
@@ -10,14 +11,16 @@ from typing import Generic, TypeVar
 from tester.base.material import material_root
 from tester.clusters.run import Options
 from tester.engine import code_fingerprint as fingerprint
+from tester.engine.deciding_code import modules_named, parse
 from tester.engine.graded import graded_parts, graded_tests
 from tester.instructor.planted_changes import Planted
 from tests.tools.matrix.kept_results import Known, StoredRun, Subject
 
-__all__ = ["WORKER", "Group", "PlannedRuns", "key_of", "keys_of_tests", "order"]
+__all__ = ["WORKER", "Group", "PlannedRuns", "key_of", "keys_of_tests", "order", "worker_imports"]
 
 WORKER = "tests.tools.matrix.worker"
 """The module that the worker processes run."""
+_WORKER_FILE = Path(__file__).with_name("worker.py")
 
 P = TypeVar("P", bound=Planted)
 
@@ -32,7 +35,15 @@ def order(tests: Sequence[str], seeds: Iterable[int]) -> list[tuple[str, int]]:
 
 def key_of(planted: Planted, root: Path) -> str:
     """Returns the cache key of a solution's results: "<hash of the simulator and the judge>-<hash of the solution>"."""
-    return f"{fingerprint.without_tests(WORKER)[:16]}-{planted.fingerprint(root)[:16]}"
+    # The harness's fingerprint knows only the product's modules, and would silently ignore the worker's own name.
+    harness = fingerprint.without_tests(*worker_imports())
+    with_worker = hashlib.sha256(harness.encode() + _WORKER_FILE.read_bytes()).hexdigest()
+    return f"{with_worker[:16]}-{planted.fingerprint(root)[:16]}"
+
+
+def worker_imports() -> list[str]:
+    """Returns the names that the worker imports. All the code of the harness that it runs is reached from them."""
+    return list(modules_named(parse(_WORKER_FILE.read_bytes())))
 
 
 def keys_of_tests() -> dict[str, str]:

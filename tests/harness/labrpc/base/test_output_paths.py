@@ -37,7 +37,6 @@ CHECK_HISTORY = "tester check-history history.edn --model register"
 GRADEBOOK = "tester gradebook sheet.csv --grades grades --parts 2A"
 GRADESCOPE = "tester gradescope --course course.toml --hidden-seed-file secret --parts 2A"
 CHECK = "tester check work --parts 2A --runs 1 -n 1"
-MUTANTS = "tester mutants leader-silent-at-first --runs 1 -n 1 --no-reports"
 SCENARIO = "kvraft scenario leader-churn --nodes 3 --clients 2 --rate 50 --seconds 8 --election 0.4-0.8"
 
 
@@ -80,7 +79,7 @@ NOT_MADE = {
 
 NO_STREAMS = {
     "kvraft bench --data", "kvraft cluster --data", "kvraft scenario --keep", "kvraft serve --data",
-    "tester classroom50 --out", "tester gallery --out", "tester grade --out",
+    "tester classroom50 --out", "tester grade --out",
     "tester handouts out", "tester new folder", "tester plant folder", "tester release --wheel", "tester release out",
     "tester similar --export",
 }  # fmt: skip
@@ -145,9 +144,6 @@ OUTPUTS: dict[str, tuple[str, Callable[[bytes], bool] | None]] = {
     "tester gradebook --feedback": (f"{GRADEBOOK} --out upload.csv", is_zip),
     "tester gradescope --out": (GRADESCOPE, is_zip),
     "tester check --hand-in": (CHECK, is_zip),
-    "tester mutants --json": (MUTANTS, None),
-    "tester mutants --out": (MUTANTS, None),
-    "tester false-alarms --out": ("tester false-alarms reference --part 2A --runs 1 -n 1", None),
     "tester scenario --report": ("tester scenario leader-churn --fast --seconds 7 --rate 10", is_page),
     "kvraft bench --json": ("kvraft bench --nodes 1 --clients 2 --seconds 0.5 --warm-up 0", is_json),
     "kvraft scenario --report": (SCENARIO, is_page),
@@ -238,7 +234,6 @@ def refusal(line: str) -> str:
     [
         f"{CHECK_HISTORY} --html - --json",
         f"{GRADEBOOK} --out - --feedback -",
-        f"{MUTANTS} --json - --out -",
         f"{SCENARIO} --report - --json -",
         "kvraft backup - --json --data nowhere",
     ],

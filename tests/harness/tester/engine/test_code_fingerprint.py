@@ -18,7 +18,7 @@ from tester.engine.canonical_code import canonical
 from tester.engine.deciding_code import LEFT_OUT, Source, deciding_code, is_left_out, modules_named, own_sources
 from tests.harness.conftest import ROOT
 from tests.harness.solutions import plant_mutant
-from tests.tools.matrix.planned_runs import WORKER
+from tests.tools.matrix.planned_runs import worker_imports
 
 OTHER_PYTHONS = [path for path in sorted(ROOT.glob(".venv*/bin/python")) if path.parents[1] != Path(sys.prefix)]
 # CI installs the other versions after the quick tier, so the tests that need them are in the slow tier.
@@ -209,7 +209,8 @@ def test_docstrings_of_a_solution_may_be_worded_better(tmp_path, code, does_the_
 def covered() -> dict[str, str]:
     """The code that gradings and the kill matrix depend on, apart from the programs on hosts."""
     tests = [ast.parse(path.read_bytes()) for path in (ROOT / "tests" / "labs").glob("*.py")]
-    return deciding_code(own_sources(), [*ENTRIES, WORKER, *(name for test in tests for name in modules_named(test))])
+    imported = [name for test in tests for name in modules_named(test)]
+    return deciding_code(own_sources(), [*ENTRIES, *worker_imports(), *imported])
 
 
 def test_help_texts_prompts_pages_the_debugger_and_the_real_clock_do_not_count(covered):

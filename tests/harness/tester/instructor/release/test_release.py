@@ -314,7 +314,7 @@ def test_a_stranger_and_what_is_lacking_are_found(manifest, tree):
     "text",
     [
         "see docs/about/architecture.md",
-        "`tester.instructor.gallery` has",
+        "`tester.instructor.similar` has",
         "from tests/correct/",
         "raft.rules says",
         "in benchmarks/echo_server.py",
