@@ -2,7 +2,6 @@
 
 import pytest
 
-from benchmarks.python_habits import HABITS
 from labrpc.hosts.code.bundle import CodeBundle
 from labrpc.virtual.host import Host
 from labrpc.wire import frames
@@ -57,6 +56,26 @@ def test_a_boot_finds_nothing_that_the_last_one_changed(tmp_path, held, seen, do
     source = f"import threading, time\n{held}\ndef look():\n    seen = {seen}\n    {done}\n    return seen\n"
     applied, imported = boot_again_and_again(tmp_path, source)
     assert (applied, imported) == (applied[:1] * BOOTS, imports)
+
+
+_IN_CONSTRUCTOR = (
+    "_construct = Raft.__init__\ndef _init(self, *args):\n    {}\n    _construct(self, *args)\nRaft.__init__ = _init"
+)
+
+HABITS = {
+    "a logger": "import logging\n_logger = logging.getLogger(__name__)",
+    "a configured logger": "import logging\nlogging.basicConfig(level=logging.WARNING)\n_logger = logging.getLogger()",
+    "a lock for printing": "import threading\n_print_lock = threading.Lock()",
+    "a random generator": "import random\n_generator = random.Random()",
+    "a counter of requests": "import itertools\n_request_ids = itertools.count()",
+    "statistics": "import collections\n_counts, _last = collections.Counter(), collections.deque(maxlen=100)",
+    "a cached function": "import functools\n@functools.cache\ndef _majority(n):\n    return n // 2 + 1",
+    "a constant with slots": "from dataclasses import *\n@dataclass(slots=True)\nclass _S:\n    n: int\n_s = _S(0)",
+    "a path and a start time": "import datetime, pathlib\n_here, _began = pathlib.Path('.'), datetime.datetime.now()",
+    "unused imports": "import asyncio, concurrent.futures, json, os, pprint, sys, traceback",
+    "an import in a function": _IN_CONSTRUCTOR.format("import logging"),
+}
+"""Ordinary habits of Python programmers, as code at the end of raft/__init__.py."""
 
 
 @pytest.mark.parametrize("habit", HABITS.values(), ids=HABITS)

@@ -45,7 +45,7 @@ from tests.harness.verdicts import golden
 OK, ILLEGAL, UNKNOWN = CheckResult.OK, CheckResult.ILLEGAL, CheckResult.UNKNOWN
 
 HISTORIES = 800
-"""Histories of each model. `python -m benchmarks.checker_agreement` compares as many as one likes."""
+"""Histories of each model."""
 
 
 def write(client: int, value: Any, start: float, end: float | None = None) -> Operation:
