@@ -2,7 +2,6 @@
 
 import os
 import sys
-from pathlib import Path
 
 import pytest
 
@@ -13,9 +12,4 @@ def pytest_addoption(pluginmanager):
         raise pytest.UsageError(
             f"the lab is not installed in {sys.prefix}; activate its environment with `{activate}`, "
             f"or set that up with `{'py' if os.name == 'nt' else 'python3'} install.py`"
-        )
-    # Later versions of the harness make this check themselves.
-    if (Path(__file__).parents[1] / ".harness").is_dir() and "raftlab.labs" not in sys.modules:
-        raise pytest.UsageError(
-            f"the raftlab in {sys.prefix} is older than this lab; run `pip install -c constraints.txt -e .` in the lab"
         )

@@ -25,6 +25,7 @@ from tester.clusters.cluster import Cluster
 from tester.clusters.run import Options, Run
 from tester.parts import course_folder
 from tests.harness import shell_variables
+from tests.harness.marks import pytest_collection_modifyitems  # noqa: F401  (a hook)
 from tests.harness.own_pytest import TEMPORARY_ROOT, run_in_process
 from tests.harness.verdicts import golden_file_of
 

@@ -1,7 +1,7 @@
 """Compares the journal hash of each graded test under seed 1 with a golden file, so that no run changes unseen.
 
 A changed run can change a student's points under a course's seeds, and can keep a stored shrunk run from replaying.
-`make test` compares the runs that it has made, and `make test-graded` compares all runs.
+`make test` compares the runs that it has made, and `make test-slow` compares all runs.
 `make journal-hashes` rewrites the file, and names the changed tests.
 """
 

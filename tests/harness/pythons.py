@@ -1,4 +1,4 @@
-"""`make pythons`: checks that the graded tests pass on every supported Python, with equal journal hashes.
+"""Checks that the graded tests pass on every supported Python, with equal journal hashes.
 
 Each Python is compared with the one that runs this program. It also runs the tests of the code that depends on the
 version. Its environment is .venv-VERSION. An interpreter that is not installed goes from conda-forge to .venv-pythons.
@@ -89,7 +89,7 @@ def environment(version: str, *packages: str) -> Path:
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("versions", nargs="+")
-    parser.add_argument("--results", type=Path, help="the JUnit file of `make test-graded`, to save one run")
+    parser.add_argument("--results", type=Path, help="the JUnit file of `make test-slow`, to save one run")
     parser.add_argument("--parts", nargs="+", default=["*"], help="the parts whose tests are run; by default all")
     parser.add_argument("--download", action="store_true", help="only get the missing interpreters")
     options = parser.parse_args()

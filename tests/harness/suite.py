@@ -11,13 +11,12 @@ import pytest
 
 from raftlab.plain_imports import import_lab_plainly
 
-pytest.register_assert_rewrite("tests.harness.durations")  # or pytest warns that this plugin is already imported
 import_lab_plainly()  # pytest loads this plugin before the lab's own, and rewritten asserts would lengthen verdicts
 
 from labrpc.virtual import interpreter_state  # noqa: E402
-from tests.harness import durations, shell_variables  # noqa: E402
+from tests.harness import shell_variables  # noqa: E402
 
-pytest_plugins = [f"tests.harness.{name}" for name in ("durations", "leaks", "shards", "skips", "tiers")]
+pytest_plugins = [f"tests.harness.{name}" for name in ("leaks", "shards", "skips")]
 
 
 def pytest_addoption(parser: pytest.Parser) -> None:
@@ -62,7 +61,3 @@ def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item
 
     if seed is not None:
         items.sort(key=place)
-    # xdist hides --dist from its workers, so look for --no-loadscope-reorder, which its older versions lack.
-    elif not config.getoption("loadscopereorder", default=True):
-        seconds = durations.of_files(config)  # the longest files start first, so that no core is idle at the end
-        items.sort(key=lambda item: -seconds.get(durations.file_and_name(item)[0], 0))

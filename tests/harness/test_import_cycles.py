@@ -12,6 +12,7 @@ import tomli_w
 from tests.harness.conftest import ROOT
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("last", "cycle"),
     [

@@ -6,6 +6,7 @@ from labrpc.virtual import interpreter_state
 from tests.harness import leaks
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("is_closed", [True, False], ids=["closed", "left open"])
 def test_the_file_that_leaves_a_run_open_is_named(pytester, is_closed):
     pytester.makepyfile(

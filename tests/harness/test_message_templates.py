@@ -22,6 +22,7 @@ def test_a_lost_prefix_is_noticed():
     assert unformatted_calls(b'say(f"{len(files)} files, such as " "{min(files)}")') == ["{min(files)}"]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("folder", ["kvraft", "labrpc", "raftlab", "tester", "tests/labs"])
 def test_every_call_in_a_message_is_formatted(folder):
     files = (ROOT / folder).rglob("*.py")

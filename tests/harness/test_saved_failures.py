@@ -161,6 +161,7 @@ def test_a_failure_that_depends_on_the_machines_speed_is_not_saved(cache):
     assert not cache.folder.exists()
 
 
+@pytest.mark.slow
 def test_the_key_has_every_module_that_a_run_may_import():
     file_by_module = source_files()
     programs = ROOT.glob("tester/programs/*.py")

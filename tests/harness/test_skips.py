@@ -26,6 +26,7 @@ def run(pytester, code, *options):
     return pytester.runpytest_inprocess("-pno:raftlab", "-pno:hypothesispytest", *options, plugins=[skips])
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "code", [*WAYS_TO_SKIP.values(), "raise unittest.SkipTest(REASON)"], ids=[*WAYS_TO_SKIP, "unittest"]
 )
@@ -38,15 +39,18 @@ def test_a_skip_is_an_error_only_with_strict_skips(pytester, code):
     assert "zsh is missing" in result.stdout.str()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("code", WAYS_TO_SKIP.values(), ids=WAYS_TO_SKIP)
 def test_a_test_that_is_not_applicable_is_still_skipped(pytester, code):
     run(pytester, code.replace("REASON", "NotApplicable('one core')"), "--strict-skips").assert_outcomes(skipped=1)
 
 
+@pytest.mark.slow
 def test_an_expected_failure_is_not_a_skip(pytester):
     run(pytester, "@pytest.mark.xfail\ndef test_it(): assert 0", "--strict-skips").assert_outcomes(xfailed=1)
 
 
+@pytest.mark.slow
 def test_ci_fails_where_bubblewrap_is_installed_but_namespaces_are_refused(pytester, monkeypatch):
     pytester.makefile("", bwrap="#!/bin/sh\necho 'bwrap: Permission denied' >&2; exit 1").chmod(0o755)
     monkeypatch.setenv("PATH", str(pytester.path), prepend=os.pathsep)
@@ -82,12 +86,14 @@ def commands_of(tmp_path):
     return commands
 
 
+@pytest.mark.slow
 def test_ci_runs_lint_but_a_plain_make_test_does_not(commands_of):
     for check in ("mypy", "ruff check"):
         assert (check in commands_of("bash", ".ci/run"), check in commands_of("make", "test")) == (True, False)
 
 
-def test_ci_runs_each_tier_with_strict_skips_but_a_plain_make_does_not(commands_of):
+@pytest.mark.slow
+def test_ci_runs_all_tests_with_strict_skips_but_a_plain_make_does_not(commands_of):
     def are_strict(*command):
         return ["--strict-skips" in line for line in re.findall(r"pytest .*--seed.*", commands_of(*command))]
 

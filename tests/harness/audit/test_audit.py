@@ -14,6 +14,7 @@ from tests.harness.audit.__main__ import _piece, show
 from tests.harness.audit.checks import Audit, Check
 from tests.harness.audit.whole_report import audit_mutant
 from tests.harness.conftest import ROOT
+from tests.harness.marks import weekly
 
 OF_EACH_PART = [
     "reports-counted",
@@ -63,10 +64,10 @@ WARNING_AS_A_CLUE = "old-install-obeyed"
 """The clue is a warning that cites an earlier answer."""
 
 
-@pytest.mark.matrix
 @pytest.mark.slow
-@pytest.mark.exhaustive(but=OF_EACH_PART)
-@pytest.mark.parametrize("mutant", [*OF_EACH_PART, *OF_OTHER_DESIGNS, *HARD_CASES, STUCK_LEADER, WARNING_AS_A_CLUE])
+@pytest.mark.parametrize(
+    "mutant", [*OF_EACH_PART, *weekly(*OF_OTHER_DESIGNS, *HARD_CASES, STUCK_LEADER, WARNING_AS_A_CLUE)]
+)
 def test_the_report_of_a_mutant_is_true(mutant):
     audit = audit_mutant(mutant)
 
@@ -74,6 +75,7 @@ def test_the_report_of_a_mutant_is_true(mutant):
     assert audit.problems == []
 
 
+@pytest.mark.slow
 def test_the_sample_has_a_mutant_of_each_part():
     part_by_name = {mutant.name: mutant.part for mutant in mutants.load_all(ROOT / mutants.FOLDER)}
 

@@ -71,6 +71,7 @@ CHANGES = {
 }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("phrase", verdict_checks.PHRASES, ids=lambda phrase: phrase.check.name)
 def test_a_check_recognises_and_accepts_a_real_verdict(phrase, tmp_path):
     test, seed = CATCHES[MUTANTS[phrase.check]]
@@ -82,6 +83,7 @@ def test_a_check_recognises_and_accepts_a_real_verdict(phrase, tmp_path):
         assert audit.problems == []
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("check", CHANGES, ids=lambda check: check.name)
 def test_a_check_recognises_and_accepts_a_real_finding(check, tmp_path):
     with witnessed_failures(changed_reference(tmp_path, *CHANGES[check]), "test_basic_agree", 1) as (failure, _):

@@ -33,6 +33,7 @@ def assert_names_its_events(test: GradedTest, phrase: str, seed: int = 1, soluti
         assert audit.problems == []
 
 
+@pytest.mark.slow
 def test_only_the_listed_places_make_verdicts_without_events():
     assert named_events.places_without_events() == set(named_events.PLACES_WITHOUT_EVENTS)
     assert set(named_events.RULES_WITHOUT_EVENTS) <= set(RULES)
@@ -61,6 +62,7 @@ def changed(tmp_path, file: str, before: str, after: str):
     return tmp_path
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("test", "phrase", "change"),
     [
@@ -106,6 +108,7 @@ def test_the_verdict_on_a_made_up_mistake_names_its_events(test, phrase, change,
     assert_names_its_events(graded_test(test), phrase, solution=changed(tmp_path, *change))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("test", "seed", "phrase", "change"),
     [
@@ -122,12 +125,14 @@ def test_the_verdict_of_a_storm_names_its_events(test, seed, phrase, change, tmp
     assert_names_its_events(graded_test(test), phrase, seed, changed(tmp_path, *change))
 
 
+@pytest.mark.slow
 def test_an_election_right_after_a_restart_names_the_restart(tmp_path, monkeypatch):
     monkeypatch.setattr("tester.judge.scope.Scope.waiver", lambda scope, rule: "")
     mutant = plant_mutant("restart-stands-for-election-at-once", tmp_path / "mutant")
     assert_names_its_events(graded_test("test_follower_returns"), "after it restarted", solution=mutant)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("test", "phrase", "before", "after"),
     [
@@ -150,7 +155,7 @@ def test_an_election_right_after_a_restart_names_the_restart(tmp_path, monkeypat
             "is still the leader",
             "cluster.connect(deposed)",
             "cluster.network.partition([0], [1], [2]); cluster.connect(deposed)",
-            marks=pytest.mark.exhaustive,
+            marks=pytest.mark.weekly,
         ),
         ("test_persist_alone", "after a restart", "assert got > last", "assert not last"),
         ("test_put_concurrent", "puts that returned OK", "version == puts", "False"),
@@ -168,6 +173,7 @@ def test_the_verdict_of_a_test_that_is_made_to_fail_names_its_events(test, phras
     assert_names_its_events(dataclasses.replace(graded, _function=module[test]), phrase)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("test", "phrase"),
     [
@@ -191,11 +197,13 @@ def test_the_verdict_of_a_demand_names_its_events(test, phrase, monkeypatch):
     assert_names_its_events(graded_test(test), phrase)
 
 
+@pytest.mark.slow
 def test_the_last_try_of_a_clerk_that_is_held_up_is_named(monkeypatch):
     monkeypatch.setattr("tester.clusters.txn_traffic.GOES_ON_WITHIN", 0.001)
     assert_names_its_events(graded_test("test_clerk_dies_at_each_request"), "s; its last ")
 
 
+@pytest.mark.slow
 def test_a_failure_that_is_noticed_in_a_later_round_names_its_own_round():
     def two_rounds(shard_cluster):
         cluster, answers = shard_cluster(), []

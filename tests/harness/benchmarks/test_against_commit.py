@@ -2,9 +2,12 @@
 
 from __future__ import annotations
 
+import pytest
+
 from benchmarks.against_commit import ROOT, Timed, print_comparison, timed_tests
 
 
+@pytest.mark.slow
 def test_each_chosen_test_has_its_time_and_journal():
     [(name, timed)] = timed_tests(ROOT, ["-k", "test_initial_election", "--seed=1"]).items()
     assert name == "test_initial_election"

@@ -19,6 +19,8 @@ from tests.harness.debugging_code.generator import SNIPPETS, on_fewer_lines, wit
 from tests.harness.report_reading import code_section
 from tests.harness.solutions import plant_mutant
 
+pytestmark = pytest.mark.slow
+
 
 def faulty_raft(folder):
     file = shutil.copytree(ROOT / "tests" / "correct" / "go-shaped" / "raft", folder / "raft") / "raft.py"
@@ -59,13 +61,11 @@ def failure(request, tmp_path_factory):
 
 
 @pytest.mark.parametrize("seed", range(4))
-@pytest.mark.slow  # the first case to run fills the cache
 def test_debugging_code_changes_neither_the_run_nor_the_code_in_its_report(failure, seed):
     assert failure(tuple(SNIPPETS)[seed::4], seed) == failure()
 
 
-@pytest.mark.matrix
-@pytest.mark.exhaustive
+@pytest.mark.weekly
 @pytest.mark.parametrize("seed", range(4, 10))
 def test_snippets_can_be_combined_freely(failure, seed):
     assert failure(tuple(random.Random(seed).sample(list(SNIPPETS), 6)), seed) == failure()

@@ -60,6 +60,7 @@ def test_questions_are_found_in_prose_but_not_in_reports():
     assert questions_in(text) == ["Why is this safe?", "When?"]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("moment", "12345")
 def test_the_test_of_a_moment_in_the_check_off_catches_the_mutant_of_its_answer(tmp_path, moment):
     page = (DOCS / "teaching" / "language-models.md").read_text(encoding="utf-8")
@@ -91,14 +92,17 @@ def test_answers_are_found_in_markdown_and_in_html():
     assert files_with_answers(files) == ["copy.md", "printed.html"]
 
 
+@pytest.mark.slow
 def test_the_lab_has_no_answers(lab):
     assert files_with_answers(lab) == []
 
 
+@pytest.mark.slow
 def test_the_students_wheel_has_no_answers(lab):
     assert files_with_answers(members_of(wheel_of(lab).packed())) == []
 
 
+@pytest.mark.slow
 def test_the_autograder_has_no_answers(tmp_path):
     """Only Gradescope's autograder needs this check, because those on GitHub run in the students' lab."""
     (tmp_path / "course.toml").write_text('parts = ["3A"]\n')
@@ -107,6 +111,7 @@ def test_the_autograder_has_no_answers(tmp_path):
     assert files_with_answers(members_of(archive)) == []
 
 
+@pytest.mark.slow
 def test_the_printed_handouts_have_no_answers_but_the_instructor_is_told_where_they_are(tmp_path, monkeypatch):
     """The PDF files need no search of their own, because they are printed from some of the website's pages."""
     monkeypatch.chdir(tmp_path)

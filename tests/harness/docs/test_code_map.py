@@ -9,6 +9,7 @@ from tester.parts import LAB_PACKAGES
 from tests.harness.docs.documents import DOCS, ROOT
 
 
+@pytest.mark.slow
 def test_each_row_of_the_map_has_about_the_size_that_it_states():
     page = (DOCS / "about" / "architecture.md").read_text(encoding="utf-8")
     rows = re.findall(r"^\| (.+?) \| (`.+`) \| ([\d,]+) \|", page, re.MULTILINE)

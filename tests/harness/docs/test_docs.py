@@ -83,12 +83,13 @@ def skeleton(tmp_path_factory) -> Path:
     return out
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("block", of_kind("console"), ids=Block.test_id)
-@pytest.mark.exhaustive(but=["student.md:*", "0.md:*"])
 def test_what_a_page_says_is_printed(block, student_tree):
     check(student_tree, block)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("block", of_kind("console", "collected only"), ids=Block.test_id)
 def test_what_takes_long_selects_tests(block, run_pytest):
     for command in commands_of(block):
@@ -97,15 +98,15 @@ def test_what_takes_long_selects_tests(block, run_pytest):
         assert run_pytest(*arguments, "--collect-only", "-qq", tests=str(ROOT / "tests" / "labs")).ret == 0
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("block", of_kind("console", "tree"), ids=Block.test_id)
-@pytest.mark.exhaustive(but=["0.md:*"])
 def test_what_a_page_says_is_printed_before_anything_is_written(block, skeleton):
     assert block.said == "skeleton"
     check(skeleton, block)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("block", of_kind("console", "project"), ids=Block.test_id)
-@pytest.mark.exhaustive(but=["README.md:*"])
 def test_what_a_page_says_is_printed_in_another_project(block, tmp_path):
     """Only the first block of the tutorial may start workers: that takes longer than the runs."""
     name, _, diff = block.said.partition(", ")
@@ -116,6 +117,7 @@ def test_what_a_page_says_is_printed_in_another_project(block, tmp_path):
     check(ROOT, block, folder=folder, added={} if is_first else {"PYTEST_ADDOPTS": "-n 0"})
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "name", sorted({file.relative_to(DOCS).parts[1] for file in DOCS.glob("examples/*/**/test_*.py")})
 )
@@ -144,7 +146,7 @@ def test_every_mark_is_known():
         assert block.mark in marks.get(block.kind, {block.mark}), f"{block} has the comment {block.mark!r}"
 
 
-@pytest.mark.exhaustive
+@pytest.mark.weekly
 def test_a_page_of_the_gallery_can_be_followed(tmp_path_factory):
     """The others have the same commands, but for names and seeds."""
     shapes = set()
@@ -236,6 +238,7 @@ def stories() -> ModuleType:
     return module
 
 
+@pytest.mark.slow
 def test_stories_are_what_their_runs_show_today(stories):
     old = [
         str(file.relative_to(ROOT))
@@ -256,10 +259,10 @@ def test_each_time_and_clerk_that_a_story_names_is_in_what_is_shown(page):
         assert time in shown, f"{page.name} tells of {time}, which its blocks do not show"
 
 
+@pytest.mark.weekly
 @pytest.mark.parametrize(
     "name", ["no-consistency-check", "race", "output-written-in-place", "install-again-overwrites"]
 )
-@pytest.mark.exhaustive
 def test_a_story_can_be_followed(name, stories, tmp_path):
     """Its commands print what its blocks show, where the mistake is the student's own."""
     [story] = [each for each in stories.load_stories() if each.name == name]
@@ -383,6 +386,7 @@ def test_output_is_compared_line_by_line(shown: tuple[str, ...], printed: str, w
     assert differs(shown, printed) == wrong
 
 
+@pytest.mark.slow
 def test_a_command_of_a_page_leaves_the_folders_of_other_pytests_alone(tmp_path):
     old = tmp_path / f"pytest-of-{getpass.getuser()}"
     for number in range(5):

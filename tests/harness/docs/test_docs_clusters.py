@@ -64,7 +64,7 @@ def quick_disks(monkeypatch) -> None:
     monkeypatch.setattr(os, "fsync", lambda handle: None)
 
 
-@pytest.mark.exhaustive
+@pytest.mark.weekly
 def test_the_operators_guide_ends_with_a_backup(tmp_path, unused_port):
     pytest.importorskip("grpc", reason="the service needs gRPC: pip install 'raftlab[service]'")
     script = "".join(block.text for block in of_kind("bash") if block.page == DOCS / "service" / "index.md")
@@ -84,14 +84,14 @@ def test_the_operators_guide_ends_with_a_backup(tmp_path, unused_port):
     assert [line for line in shown if line not in printed] == []
 
 
-@pytest.mark.exhaustive
+@pytest.mark.weekly
 @pytest.mark.parametrize("block", of_kind("console", "cluster"), ids=Block.test_id)
 def test_a_client_prints_what_a_page_says(block, nodes, quick_disks, tmp_path):
     assert block.said == "3"
     check(ROOT, block, folder=tmp_path, added={"KVRAFT_NODES": nodes})
 
 
-@pytest.mark.exhaustive
+@pytest.mark.weekly
 @pytest.mark.parametrize("block", of_kind("python", "cluster"), ids=Block.test_id)
 def test_a_client_in_python_does_what_a_page_says(block, nodes, quick_disks, monkeypatch):
     monkeypatch.setenv("KVRAFT_NODES", nodes)
@@ -102,7 +102,7 @@ def test_a_client_in_python_does_what_a_page_says(block, nodes, quick_disks, mon
     assert printed.getvalue() == (following.text if following.mark == "printed" else "")
 
 
-@pytest.mark.exhaustive
+@pytest.mark.weekly
 @pytest.mark.parametrize(
     "block", {block.text: block for block in of_kind("console", "nodes")}.values(), ids=Block.test_id
 )
@@ -137,7 +137,7 @@ def test_nodes_that_are_started_as_a_page_says_make_a_cluster(block, tmp_path, u
 # ------------------------------------------------------------------ grading on a cluster
 
 
-@pytest.mark.exhaustive
+@pytest.mark.weekly
 def test_a_class_is_graded_on_a_cluster_as_a_page_says(tmp_path, unused_port):
     pytest.importorskip("distributed", reason="Dask is not installed: pip install 'raftlab[grade]'")
     [services] = of_kind("console", "in the background")
@@ -183,14 +183,14 @@ def failed(tmp_path_factory) -> Path:
     return tree
 
 
-@pytest.mark.exhaustive
+@pytest.mark.weekly
 @pytest.mark.skipif(not shutil.which("jq"), reason="there is no jq here")
 def test_what_a_page_says_of_a_run_that_failed(failed):
     [block] = of_kind("console", "failed")
     check(failed, block)
 
 
-@pytest.mark.exhaustive
+@pytest.mark.weekly
 def test_the_lines_that_the_journal_s_page_shows_are_those_of_its_run(failed):
     shown = [line for block in of_kind("json") if block.page.name == "journal.md" for line in block.text.splitlines()]
 
@@ -200,7 +200,7 @@ def test_the_lines_that_the_journal_s_page_shows_are_those_of_its_run(failed):
     assert [event for event in events if event in shown] == shown[1:]
 
 
-@pytest.mark.exhaustive
+@pytest.mark.weekly
 def test_the_autograder_can_be_tried_as_a_page_says(tmp_path):
     [block] = of_kind("console", "gradescope")
     folder = Path(shutil.copytree(EXAMPLES / "term", tmp_path / "course"))
@@ -208,7 +208,7 @@ def test_the_autograder_can_be_tried_as_a_page_says(tmp_path):
     check(ROOT, block, folder=folder)
 
 
-@pytest.mark.exhaustive
+@pytest.mark.weekly
 @pytest.mark.parametrize("block", of_kind("console", "example"), ids=Block.test_id)
 def test_a_worked_example_does_what_its_page_says(block, tmp_path):
     tree = checkout(tmp_path / "project", "labrpc", "tester", "tests")
@@ -221,7 +221,7 @@ def test_a_worked_example_does_what_its_page_says(block, tmp_path):
     check(tree, block)
 
 
-@pytest.mark.exhaustive
+@pytest.mark.weekly
 def test_a_courses_own_test_and_rule_are_followed_through_every_command(tmp_path):
     [block] = (block for block in of_kind("console", "course") if block.said != "own_part")
     course = Path(shutil.copytree(EXAMPLES / block.said, tmp_path / "course"))
@@ -269,7 +269,7 @@ autograder.zip: … MB; it contains your secret, so show it to nobody
 """The further commands for a course's own part. The page only says that they are like those of its first example."""
 
 
-@pytest.mark.exhaustive
+@pytest.mark.weekly
 def test_a_courses_own_part_is_followed_through_every_command(tmp_path):
     [block] = (block for block in of_kind("console", "course") if block.said == "own_part")
     course = Path(shutil.copytree(EXAMPLES / block.said, tmp_path / "course"))
@@ -291,7 +291,7 @@ def test_a_courses_own_part_is_followed_through_every_command(tmp_path):
     assert [(test["score"], test["max_score"]) for test in tests] == [(0, 10), (20, 20)], printed
 
 
-@pytest.mark.exhaustive
+@pytest.mark.weekly
 def test_the_instructors_guide_ends_with_the_right_upload(tmp_path):
     course = Path(shutil.copytree(EXAMPLES / "term", tmp_path / "course"))
     for block in of_kind("console", "term"):

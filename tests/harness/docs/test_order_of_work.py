@@ -34,6 +34,7 @@ def test_a_handout_begins_with_a_picture_and_has_an_order_of_work(part):
     assert len(steps_of(part)) >= 2
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("part", "step"), STEPS)
 def test_a_step_ends_with_tests_of_its_part(part, step, run_pytest):
     *_, arguments = re.findall(r"`pytest ([^`]+)`", step)

@@ -14,6 +14,7 @@ ALL_PAGES = {*PAGES, *(DOCS / "examples").rglob("*.md"), *(ROOT / "deploy").rglo
 }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("shell", AT_THE_PROMPT)
 def test_every_command_means_the_same_at_the_prompt(shell, tmp_path):
     commands = sorted({command for page in ALL_PAGES for command in commands_in(page)})

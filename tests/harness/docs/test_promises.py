@@ -122,8 +122,7 @@ def test_the_manual_makes_the_promise(promise):
     assert promise.sentence in " ".join(page.split())
 
 
-@pytest.mark.matrix(one_in=8)
-@pytest.mark.exhaustive(but=["slow repair-test_backup", "slow repair-test_rsm_restart_submit"])
+@pytest.mark.weekly
 @pytest.mark.parametrize(("name", "test"), CASES)
 def test_only_the_named_tests_fail(solution_of, name, test):
     error = attempt(test, 1, solution=solution_of(name))

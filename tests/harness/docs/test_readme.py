@@ -18,7 +18,7 @@ QUALITY = "docs/about/quality.md"
 SPEED = "docs/about/speed.md"
 
 
-@pytest.mark.exhaustive
+@pytest.mark.weekly
 def test_the_shrunk_run_in_the_guide_is_what_shrinking_leaves(run_pytest, tmp_path):
     guide = ROOT / "docs" / "guides" / "debugging.md"
     shown = re.search(r"```text\n(After shrinking .+?)\n```", guide.read_text(), re.DOTALL)
@@ -98,11 +98,12 @@ def test_the_readme_gives_the_figures_about_real_solutions():
     assert ("lost no point" in headline("Is the grading fair?")) == is_fair
 
 
+@pytest.mark.slow
 def test_the_readme_shows_the_screen_of_a_real_scenario(tmp_path):
     script = ROOT / "docs" / "figures" / "scenario_screen.py"
     subprocess.run([sys.executable, script, tmp_path / "screen.svg"], check=True)
 
-    assert (tmp_path / "screen.svg").read_bytes() == script.with_suffix(".svg").read_bytes(), "run: make figures"
+    assert (tmp_path / "screen.svg").read_bytes() == script.with_suffix(".svg").read_bytes(), "run: make stories"
     assert "(docs/figures/scenario_screen.svg)" in (ROOT / "README.md").read_text(encoding="utf-8")
 
 

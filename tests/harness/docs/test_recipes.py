@@ -91,8 +91,7 @@ def solution_from(page: str, folder: Path) -> Path:
     return folder
 
 
-@pytest.mark.matrix
-@pytest.mark.exhaustive(but=[f"test_re_election-{page}" for page in FRAMES])
+@pytest.mark.slow
 @pytest.mark.parametrize("page", FRAMES)
 @pytest.mark.parametrize("test", [test.name for test in graded_here("2A")])
 def test_a_raft_that_copies_the_recipes_passes(page, test, tmp_path):

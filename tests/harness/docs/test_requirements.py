@@ -106,11 +106,13 @@ def test_each_requirement_names_rules_that_exist(name):
     assert malformed_requirements(read_handouts()[name]) == []
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("part", LAB_PARTS, ids=lambda part: part.name)
 def test_each_rule_that_costs_points_has_a_requirement(part):
     assert unstated_rules(part, read_handouts()) == set(), f"state these rules in the handout of part {part.name}"
 
 
+@pytest.mark.slow
 def test_the_page_of_rules_says_never_of_exactly_the_rules_that_cost_no_points():
     costly = {name for part in LAB_PARTS for name in rules_that_cost_points(part.name)}
     rules = [rule for rule in declared_rules().values() if rule.part]

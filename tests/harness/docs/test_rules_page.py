@@ -5,10 +5,13 @@ from __future__ import annotations
 import re
 import runpy
 
+import pytest
+
 from labrpc.base.verdict import RULES
 from tests.harness.conftest import ROOT
 
 
+@pytest.mark.slow
 def test_the_page_is_up_to_date_and_lists_every_rule_once():
     page = (ROOT / "docs" / "rules.md").read_text(encoding="utf-8")
     generator = runpy.run_path(str(ROOT / "docs" / "rules.py"))

@@ -81,7 +81,7 @@ class Links(HTMLParser):
                 self.ids.add(value)
 
 
-@pytest.mark.exhaustive
+@pytest.mark.weekly
 def test_the_site_is_made_without_a_warning_and_all_its_links_lead_somewhere(site):
     pages = {page: Links(page.read_text(encoding="utf-8")) for page in site.rglob("*.html")}
     assert len(pages) > 60, "pages, and the runs in them"
@@ -98,12 +98,12 @@ def test_the_site_is_made_without_a_warning_and_all_its_links_lead_somewhere(sit
     assert not wrong
 
 
-@pytest.mark.exhaustive
+@pytest.mark.weekly
 def test_the_sidebar_has_one_section_for_each_reader(site):
     assert (site / "index.html").read_text(encoding="utf-8").count('class="toctree-l1') == 5
 
 
-@pytest.mark.exhaustive
+@pytest.mark.weekly
 @pytest.mark.parametrize("fixture", ["site", "students_site"])
 def test_the_sidebar_has_eight_entries_for_students_and_each_page_once(request, fixture):
     out = request.getfixturevalue(fixture)
@@ -139,6 +139,7 @@ def test_a_page_for_other_readers_is_in_the_students_menu_only_without_their_sec
         assert [parent for parent, branch in branch_by_page.items() if page in branch.below] == [expected]
 
 
+@pytest.mark.slow
 def test_each_group_of_the_students_menu_has_a_file_for_its_page(monkeypatch):
     released = [file for file in load_manifest(ROOT).released() if re.fullmatch(r"docs/.*\.md", file)]
     pages = [file.removeprefix("docs/").removesuffix(".md") for file in released]
@@ -147,7 +148,7 @@ def test_each_group_of_the_students_menu_has_a_file_for_its_page(monkeypatch):
     assert groups == {*DOCS.glob("menu/*")}
 
 
-@pytest.mark.exhaustive
+@pytest.mark.weekly
 def test_the_students_site_has_exactly_their_pages(students_site):
     out = students_site
 
@@ -159,6 +160,7 @@ def test_the_students_site_has_exactly_their_pages(students_site):
     assert files_with_answers({str(file): file.read_bytes() for file in out.rglob("*") if file.is_file()}) == []
 
 
+@pytest.mark.slow
 def test_no_page_leads_students_to_a_solution_or_to_a_page_that_they_lack():
     manifest = load_manifest(ROOT)
     released = manifest.released()
@@ -172,7 +174,7 @@ def test_no_page_leads_students_to_a_solution_or_to_a_page_that_they_lack():
     assert [(file, link[0]) for file, text in pages.items() for link in dead_links(file, text, released)] == []
 
 
-@pytest.mark.exhaustive
+@pytest.mark.weekly
 def test_each_run_that_is_told_is_in_its_page(site, monkeypatch):
     timelines = script(DOCS, "timelines", monkeypatch)
     texts = [page.read_text(encoding="utf-8") for page in site.rglob("*.html")]
@@ -186,6 +188,7 @@ def test_each_run_that_is_told_is_in_its_page(site, monkeypatch):
     assert (site / "timelines" / "never-maybe-history.html").exists()
 
 
+@pytest.mark.weekly
 @pytest.mark.parametrize(
     ("page", "said"),
     [
@@ -199,14 +202,13 @@ def test_each_run_that_is_told_is_in_its_page(site, monkeypatch):
         ("reference/porcupine", "tester.porcupine.check_operations"),
     ],
 )
-@pytest.mark.exhaustive
 def test_the_reference_has_all_packages(site, page, said):
     assert f'id="{said}"' in (site / f"{page}.html").read_text(encoding="utf-8")
 
 
+@pytest.mark.weekly
 @IN_LIGHT_AND_DARK
 @pytest.mark.parametrize("width", [390, 1280], ids=["phone", "desktop"])
-@pytest.mark.exhaustive
 def test_pages_fit_and_their_runs_are_drawn(site, browser, width, color_scheme):
     context = browser.new_context(viewport={"width": width, "height": 850}, color_scheme=color_scheme)
     page = context.new_page()
@@ -229,6 +231,7 @@ def highlighted(lines: list[str]) -> bytes:
     return "".join(f"<span>{html.escape(word)}</span> " for line in lines for word in line.split(" ")).encode()
 
 
+@pytest.mark.slow
 def test_lines_of_the_solution_are_found_in_any_kind_of_file():
     source = (ROOT / "raft" / "raft.py").read_bytes()
     lines = [line.strip() for line in source.decode().splitlines() if "self." in line and len(line.strip()) > 60]
@@ -246,16 +249,18 @@ def test_lines_of_the_solution_are_found_in_any_kind_of_file():
 # ------------------------------------------------------------------ figures
 
 
+@pytest.mark.slow
 def test_figures_are_what_their_scripts_draw(monkeypatch):
     made = script(FIGURES, "make", monkeypatch).made_files()
     assert {path.name for path in made} == {path.name for path in DRAWINGS}
     old = [path.name for path, text in made.items() if path.read_text(encoding="utf-8") != text]
-    assert not old, f"make figures draws {', '.join(old)} anew"
+    assert not old, f"make stories draws {', '.join(old)} anew"
 
 
+@pytest.mark.slow
 def test_the_readme_shows_the_report_that_the_demo_prints(monkeypatch):
     demo_report = script(FIGURES, "demo_report", monkeypatch)
-    assert demo_report.FILE.read_text(encoding="utf-8") == demo_report.picture(), "run: make figures"
+    assert demo_report.FILE.read_text(encoding="utf-8") == demo_report.picture(), "run: make stories"
     first_picture = re.search(r"!\[.*?\]\((.+?)\)|<img", (ROOT / "README.md").read_text(encoding="utf-8"))
     assert ROOT / first_picture[1] == demo_report.FILE
 

@@ -23,6 +23,7 @@ def elect_server_0(story: Story) -> None:
     story.wait(0.05)  # the second vote arrives too
 
 
+@pytest.mark.slow
 def test_a_figure_cannot_show_events_in_another_order_than_its_run(played_run):
     run = played_run.play(elect_server_0)
     run.event("0", "candidate, term 1")
@@ -31,12 +32,14 @@ def test_a_figure_cannot_show_events_in_another_order_than_its_run(played_run):
         run.event("0 → 1", "vote? term 1")
 
 
+@pytest.mark.slow
 def test_a_figure_cannot_mark_an_event_that_the_judge_accepts(played_run):
     assert played_run.play(elect_server_0, mutant="vote-not-saved").violation("1 → 0", "yes, term 1").is_failure
     with pytest.raises(ValueError, match="no verdict blames"):
         played_run.play(elect_server_0).violation("1 → 0", "yes, term 1")
 
 
+@pytest.mark.slow
 def test_a_figure_with_its_own_labels_needs_matching_messages_in_their_order(monkeypatch):
     journal_run = script(FIGURES, "journal_run", monkeypatch)
     run = journal_run.play_on(ShardCluster, lambda cluster: cluster.clerk().get("k"))
@@ -48,6 +51,7 @@ def test_a_figure_with_its_own_labels_needs_matching_messages_in_their_order(mon
         run.request("c0 → 1", "KV.get", "read k", key="k")
 
 
+@pytest.mark.slow
 def test_a_step_that_is_left_out_is_an_error(played_run):
     with pytest.raises(ValueError, match="already running"):
         played_run.play(lambda story: story.restart(0))

@@ -15,6 +15,7 @@ from tests.harness.verdicts import assert_breaks, golden
 PARTITION = "test_rsm_leader_partition"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("mutant", "test", "rule"),
     [
@@ -108,6 +109,7 @@ def test_a_process_that_answers_anything_has_no_record(answer):
     assert ReplicaRecord.read(answer) is None
 
 
+@pytest.mark.slow
 def test_a_record_goes_on_over_restarts_and_series_of_nulls():
     with RSMCluster(Run(7, Options()), 3, max_raft_state=1000) as cluster:
         for request in ["inc"] * 60 + ["null"] * 60 + ["inc"] * 5:

@@ -45,6 +45,7 @@ def changed_rsm(tmp_path: Path, before: str, after: str) -> Path:
 IMPORT = "from raft import ApplyMsg, Raft\n"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "imports", [IMPORT, "from raft.messages import ApplyMsg\nfrom raft.raft import Raft\n"], ids=["raft", "raft.raft"]
 )
@@ -59,6 +60,7 @@ def test_what_a_service_is_given_to_apply_is_seen_however_it_imports_raft(tmp_pa
         assert [decode_record(event.payload).command_index for event in events if event.host == "0"] == [1, 2, 3]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("clock", ["virtual", "real"])
 def test_a_history_orders_operations_as_the_journal_does(clock, monkeypatch):
     coarse = SimpleNamespace(monotonic_ns=lambda: time.monotonic_ns() >> 24 << 24)  # as on Windows
@@ -76,6 +78,7 @@ def test_a_history_orders_operations_as_the_journal_does(clock, monkeypatch):
         assert (first.return_time < second.call_time) == (first_call.end_order < second_call.order)
 
 
+@pytest.mark.slow
 def test_a_raft_that_takes_more_arguments_is_seen_too(tmp_path):
     solution = changed_rsm(
         tmp_path, "Raft(peers, me, persister, self.apply_ch)", 'Raft(peers, me, persister, self.apply_ch, "x")'
@@ -89,6 +92,7 @@ def test_a_raft_that_takes_more_arguments_is_seen_too(tmp_path):
         assert cluster.applied_by(1) >= 1
 
 
+@pytest.mark.slow
 def test_an_apply_ch_that_is_no_queue_is_refused(tmp_path):
     solution = changed_rsm(
         tmp_path, "self.apply_ch: queue.Queue[ApplyMsg] = queue.Queue(1)", "self.apply_ch = queue.SimpleQueue()"
@@ -98,6 +102,7 @@ def test_an_apply_ch_that_is_no_queue_is_refused(tmp_path):
         cluster.sleep(1)
 
 
+@pytest.mark.slow
 def test_a_service_without_a_raft_is_told_so(tmp_path):
     solution = changed_rsm(tmp_path, "        self.raft = Raft(peers, me, persister, self.apply_ch)\n", "")
     run = Run(3, Options(solution=solution))
@@ -105,6 +110,7 @@ def test_a_service_without_a_raft_is_told_so(tmp_path):
         cluster.sleep(1)
 
 
+@pytest.mark.slow
 def test_a_killed_replica_refuses_and_ends(run):
     with RSMCluster(run, 3) as cluster:
         leader, _ = cluster.submit("inc")
@@ -114,6 +120,7 @@ def test_a_killed_replica_refuses_and_ends(run):
         assert cluster.submit("inc")[1] == 2
 
 
+@pytest.mark.slow
 def test_a_dead_leaders_clients_find_the_new_one(run):
     with ReplicatedKVCluster(run, 3) as cluster:
         clerk = cluster.clerk()
@@ -156,6 +163,7 @@ def test_a_lock_that_is_held_cannot_be_taken_again(run):
             lock.acquire()
 
 
+@pytest.mark.slow
 def test_a_client_that_gets_no_answer_is_named(run):
     with KVCluster(run) as cluster:
         clerk = cluster.clerk()
@@ -167,6 +175,7 @@ def test_a_client_that_gets_no_answer_is_named(run):
 # ------------------------------------------------------------------ mutants
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("mutant", "test", "rule"),
     [

@@ -15,6 +15,7 @@ OPERATIONS = st.lists(
 )
 
 
+@pytest.mark.slow
 @given(OPERATIONS)
 def test_a_put_takes_effect_at_its_version_and_only_there(operations):
     store, model = Store(), {}
@@ -30,6 +31,7 @@ def test_a_put_takes_effect_at_its_version_and_only_there(operations):
             assert reply == PutReply(Err.VERSION if version else Err.NO_KEY)
 
 
+@pytest.mark.slow
 @given(OPERATIONS, OPERATIONS)
 def test_a_restored_store_goes_on_as_the_first_would(before, after):
     store, restored = Store(), Store()

@@ -11,6 +11,8 @@ from tester.judge.linearizability import LINEARIZABLE
 from tests.harness.solutions import attempt, plant_mutant
 from tests.harness.verdicts import assert_breaks, golden
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.mark.parametrize(
     ("mutant", "test", "rule"),

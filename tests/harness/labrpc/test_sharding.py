@@ -18,6 +18,7 @@ def named(groups):
     return {group: [f"{group}.0"] for group in groups}
 
 
+@pytest.mark.slow
 @settings(derandomize=True, max_examples=60)
 @given(
     st.lists(st.integers(1, 4), min_size=SHARDS, max_size=SHARDS),

@@ -19,6 +19,8 @@ from tests.harness.mac.stand_in import Mac, make_mac
 from tests.harness.report_reading import flattened
 from tests.harness.solutions import plant_mutant
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.fixture(scope="module")
 def mac(tmp_path_factory) -> Mac:

@@ -249,6 +249,7 @@ def test_the_last_voter_commits_alone(led_by_0):
     assert servers[0].start("x").index == servers[0].commit_index
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", [1, 2])
 def test_all_apply_the_same_while_members_change_under_cuts_crashes_and_preemption(seed):
     program = "tests.harness.raft.programs.changing_server"

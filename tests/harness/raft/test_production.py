@@ -39,6 +39,7 @@ def terms(cluster: RaftCluster) -> list[int]:
     return [cluster.server(server).get_state()[0] for server in range(cluster.n)]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("options", [{}, *({name: True} for name in ALL), ALL], ids=lambda o: "+".join(o) or "none")
 @pytest.mark.parametrize("seed", range(2))
 def test_no_rule_breaks_under_cuts_crashes_and_preemption(cluster_with, options, seed):
@@ -54,6 +55,7 @@ def test_no_rule_breaks_under_cuts_crashes_and_preemption(cluster_with, options,
     cluster.one("last", 5)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("pre_vote", [True, False])
 def test_with_pre_vote_a_server_that_was_cut_off_deposes_nobody(cluster_with, pre_vote):
     cluster = cluster_with({"pre_vote": pre_vote})
@@ -67,6 +69,7 @@ def test_with_pre_vote_a_server_that_was_cut_off_deposes_nobody(cluster_with, pr
     assert (cluster.one_leader() == leader) or not pre_vote
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("check_quorum", [True, False])
 def test_with_check_quorum_a_leader_without_a_majority_steps_down(cluster_with, check_quorum):
     cluster = cluster_with({"check_quorum": check_quorum})
@@ -76,6 +79,7 @@ def test_with_check_quorum_a_leader_without_a_majority_steps_down(cluster_with, 
     assert cluster.server(leader).get_state()[1] is not check_quorum
 
 
+@pytest.mark.slow
 def test_check_quorum_lets_a_healthy_leader_lead(cluster_with):
     cluster = cluster_with({"check_quorum": True}, 5)
     leader, term = cluster.one_leader(), cluster.agreed_term()
@@ -83,6 +87,7 @@ def test_check_quorum_lets_a_healthy_leader_lead(cluster_with):
     assert (cluster.one_leader(), cluster.agreed_term()) == (leader, term)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("options", [{}, ALL], ids=["none", "all"])
 def test_leadership_goes_to_the_server_it_is_handed_to_and_nothing_is_lost(cluster_with, options):
     cluster = cluster_with(options, 5)
@@ -97,6 +102,7 @@ def test_leadership_goes_to_the_server_it_is_handed_to_and_nothing_is_lost(clust
     cluster.one("last", 5)
 
 
+@pytest.mark.slow
 def test_a_transfer_to_a_server_that_is_cut_off_is_given_up(cluster_with):
     cluster = cluster_with({})
     leader = cluster.one_leader()
@@ -106,6 +112,7 @@ def test_a_transfer_to_a_server_that_is_cut_off_is_given_up(cluster_with):
     assert cluster.server(leader).start("after")[2] is True
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("target", ["itself", "none"])
 def test_a_transfer_to_no_other_server_is_an_error(cluster_with, target):
     cluster = cluster_with({})
@@ -123,6 +130,7 @@ def test_followers_do_not_transfer_and_do_not_read(cluster_with):
     assert follower.call("lease_read") is None
 
 
+@pytest.mark.slow
 def test_a_read_index_covers_every_command_committed_before_the_call(cluster_with):
     cluster = cluster_with({}, 5, seed=4, disturbed=True)
     for number in range(20):
@@ -132,6 +140,7 @@ def test_a_read_index_covers_every_command_committed_before_the_call(cluster_wit
         assert index >= committed
 
 
+@pytest.mark.slow
 def test_a_leader_that_was_cut_off_answers_no_read_index(cluster_with):
     cluster = cluster_with({})
     cluster.one("x", 3)
@@ -160,6 +169,7 @@ def test_a_lease_read_costs_no_message(cluster_with):
     assert cluster.now - began < 0.001
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(8))
 def test_a_lease_ends_before_another_leader_can_be_elected(cluster_with, seed):
     cluster = cluster_with(ALL, 5, seed=seed, disturbed=True)

@@ -60,6 +60,7 @@ ANOTHER_PROJECT = {
 }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("arguments", [("-S", "7"), ("--seed", "7", "-n", "1")], ids=["one process", "a worker"])
 def test_another_project_has_its_own_options_fixtures_and_output(run, arguments):
     result = run(ANOTHER_PROJECT, *arguments)
@@ -69,6 +70,7 @@ def test_another_project_has_its_own_options_fixtures_and_output(run, arguments)
     assert "points" not in told
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("file", ["pyproject.toml", "api/test_users.yaml"])
 def test_another_project_without_tests_in_python_is_not_told_of_labs(run, file):
     result = run({file: ""}, "-m", "2A", "-k", " or ".join(["a_long_name"] * 50))
@@ -79,6 +81,7 @@ def test_another_project_without_tests_in_python_is_not_told_of_labs(run, file):
 # ------------------------------------------------------------------ no lab
 
 
+@pytest.mark.slow
 def test_who_wants_to_test_a_part_without_a_lab_learns_how_to_make_one(run, pytester):
     result = run({}, "-m", "2A", "--runs", "20")
     assert result.ret == pytest.ExitCode.USAGE_ERROR
@@ -87,6 +90,7 @@ def test_who_wants_to_test_a_part_without_a_lab_learns_how_to_make_one(run, pyte
     assert "no tests ran" in run({}).stdout.str(), "without a part, pytest answers"
 
 
+@pytest.mark.slow
 def test_above_two_labs_it_asks_for_one_of_them(run):
     labs = {f"{name}/{file}": "" for name in ("mine", "yours") for file in ("tester/cli.py", "labrpc/__init__.py")}
     result = run({**labs, "mine/tests/test_mine.py": ELECTION, "yours/tests/test_yours.py": ELECTION})
@@ -98,7 +102,7 @@ def test_above_two_labs_it_asks_for_one_of_them(run):
 # ------------------------------------------------------------------ tests that use the lab
 
 
-@pytest.mark.exhaustive
+@pytest.mark.weekly
 @pytest.mark.parametrize("workers", ["0", "1"])
 def test_tests_that_use_the_lab_have_its_header_marks_and_points(run, workers):
     graded = f"from tester.parts import part\n\n@part('2A', points=3)\n{ELECTION}"
@@ -107,6 +111,7 @@ def test_tests_that_use_the_lab_have_its_header_marks_and_points(run, workers):
     result.stdout.fnmatch_lines(["raftlab: --seed *; one run of each graded test*", "*: 3 of 3 points in 1 test"])
 
 
+@pytest.mark.slow
 def test_tests_that_use_the_lab_through_a_fixture_have_its_options(run):
     files = {
         "conftest.py": """
@@ -123,6 +128,7 @@ def test_tests_that_use_the_lab_through_a_fixture_have_its_options(run):
     result.stdout.fnmatch_lines(["raftlab: --seed 5; 2 runs of each graded test*"])
 
 
+@pytest.mark.slow
 def test_no_conftest_of_a_solution_is_loaded(run, tmp_path):
     solution = plant_mutant("double-vote", tmp_path / "planted")
     (solution / "conftest.py").write_text("raise SystemExit('a solution must not run here')\n")

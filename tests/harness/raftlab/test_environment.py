@@ -14,6 +14,8 @@ from raftlab import install as installer
 from raftlab.environment import Environment
 from raftlab.find_python import SetUpError
 
+pytestmark = pytest.mark.slow
+
 SITE = "lib/python{}.{}/site-packages".format(*sys.version_info)
 
 
@@ -63,7 +65,6 @@ DAMAGE = {
 }
 
 
-@pytest.mark.exhaustive(but=["dead link", "damaged package"])
 @pytest.mark.parametrize("damage", DAMAGE.values(), ids=DAMAGE)
 def test_a_broken_environment_is_made_anew_and_other_files_stay(lab, damage):
     damage(lab / ".venv")
@@ -80,7 +81,6 @@ def test_a_copy_of_a_lab_gets_an_environment_of_its_own(lab):
     assert Environment(lab).is_ready()
 
 
-@pytest.mark.exhaustive(but=["constraints.txt"])
 @pytest.mark.parametrize("file", ["constraints.txt", "pyproject.toml", ".harness/new.whl"])
 def test_an_outdated_environment_keeps_what_the_student_has_added(lab, file):
     (lab / file).parent.mkdir(exist_ok=True)
@@ -90,7 +90,7 @@ def test_an_outdated_environment_keeps_what_the_student_has_added(lab, file):
     assert (lab / ".venv" / SITE / "added.py").exists()
 
 
-@pytest.mark.exhaustive
+@pytest.mark.weekly
 def test_a_broken_environment_behind_a_link_is_left_alone(lab):
     shared = (lab / ".venv").rename(lab.with_name("shared"))
     (lab / ".venv").symlink_to(shared)
@@ -114,7 +114,6 @@ def test_a_file_in_the_way_is_named_and_kept(tmp_path):
     assert (tmp_path / ".venv").read_text() == "mine"
 
 
-@pytest.mark.exhaustive(but=["demo first"])
 @pytest.mark.parametrize(
     ("commands", "expected"),
     [(["--for-demo", "--for-demo", "--quiet"], [".", ".[dev]"]), (["--quiet", "--for-demo", "--quiet"], [".[dev]"])],

@@ -31,6 +31,7 @@ def fake(file: Path, minor: int = 50, *, is_cpython: bool = True, has_ensurepip:
     return str(file)
 
 
+@pytest.mark.slow
 def test_a_real_python_is_described():
     python = examine(sys.executable)
     assert (python.prefix, python.version, python.is_cpython) == (sys.prefix, sys.version_info[:2], True)

@@ -23,6 +23,8 @@ from tests.harness.raftlab.handout_0 import follow_handout_0
 from tests.harness.released.releases import check_out
 from tests.harness.report_reading import flattened
 
+pytestmark = pytest.mark.slow
+
 UV = Path(sys.executable).with_name("uv")
 KINDS = ["course", "small"]
 
@@ -80,7 +82,6 @@ def hide_pth_files(lab: Path) -> None:
         file.unlink()
 
 
-@pytest.mark.exhaustive(but=["course"])
 @pytest.mark.parametrize("kind", KINDS)
 @pytest.mark.usefixtures("index")
 def test_a_newcomer_pastes_handout_0_into_zsh(release, kind, old, old_then_new, tmp_path):
@@ -107,7 +108,6 @@ def test_a_newcomer_pastes_handout_0_into_zsh(release, kind, old, old_then_new, 
 
 
 @pytest.mark.parametrize("kind", [*KINDS, "clone"])
-@pytest.mark.slow
 def test_with_only_python_3_9_two_lines_say_what_to_install(release, kind, old, tmp_path):
     if sys.platform != "linux":
         pytest.skip("the set-up would find this Mac's newer Python in one of the usual folders")
@@ -123,14 +123,13 @@ def test_with_only_python_3_9_two_lines_say_what_to_install(release, kind, old, 
     assert not (lab / ".venv").exists()
 
 
-@pytest.mark.slow
 def test_make_uses_the_python_that_it_is_told_to(release, old, old_then_new, tmp_path):
     lab = make_lab(release, "course", tmp_path)
     assert "3.11 or newer" in run(lab, "make", "2A", f"PYTHON={old / 'python3'}", expected=2, PATH=old_then_new)
     assert not (lab / ".venv").exists()
 
 
-@pytest.mark.exhaustive
+@pytest.mark.weekly
 @pytest.mark.usefixtures("index")
 def test_make_finds_a_newer_python_and_repairs_what_homebrew_has_broken(old_then_new, tmp_path):
     lab = tmp_path / "lab"
@@ -161,7 +160,6 @@ def test_without_pth_files_each_package_comes_from_the_lab_from_any_folder(relea
     assert "run install.py" in run(tmp_path, moved / ".venv/bin/python", "-c", "import raft", expected=1)
 
 
-@pytest.mark.exhaustive(but=["course"])
 @pytest.mark.parametrize("kind", KINDS)
 @pytest.mark.usefixtures("index")
 def test_an_editor_on_the_folder_above_finds_the_students_own_files(release, kind, tmp_path):
@@ -179,7 +177,7 @@ def test_an_editor_on_the_folder_above_finds_the_students_own_files(release, kin
     assert str(tmp_path / "other") in run(tmp_path, python, "-c", as_jedi_does, PYTHONPATH=str(tmp_path / "other"))
 
 
-@pytest.mark.exhaustive
+@pytest.mark.weekly
 @pytest.mark.usefixtures("index")
 def test_an_update_and_the_set_up_mend_a_released_lab_that_icloud_has_broken(tmp_path):
     source, lab = check_out("0.4.0", tmp_path / "source"), tmp_path / "lab"

@@ -27,7 +27,7 @@ from tests.harness.own_pytest import outside_of_pytest
 from tests.harness.report_reading import flattened
 from tests.harness.skips import NotApplicable
 
-pytestmark = pytest.mark.exhaustive
+pytestmark = pytest.mark.weekly
 
 SETTINGS = tomllib.loads((ROOT / "pyproject.toml").read_text(encoding="utf-8"))
 EXTRAS = SETTINGS["project"]["optional-dependencies"]

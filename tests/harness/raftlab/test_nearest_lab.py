@@ -42,40 +42,47 @@ def run(command: str, *arguments: str, cwd: Path, installed: Path = ROOT) -> str
     return done.stdout
 
 
+@pytest.mark.slow
 def test_a_skeleton_gets_no_points_though_the_reference_is_installed(skeleton):
     told = run("pytest", *ELECTION, "-v", cwd=skeleton)
     assert "0 of 10 points in 1 test" in told
     assert f"code under test: {skeleton}; judged by raftlab in {skeleton}" in told
 
 
+@pytest.mark.slow
 def test_finished_work_gets_its_points_though_a_skeleton_is_installed(skeleton):
     told = run("pytest", *ELECTION, "-v", cwd=ROOT, installed=skeleton)
     assert "10 of 10 points in 1 test" in told
     assert f"code under test: {ROOT}; judged by raftlab in {ROOT}" in told
 
 
+@pytest.mark.slow
 def test_workers_and_folders_below_test_the_same_tree(skeleton):
     tests = str(skeleton / "tests" / "labs")
     assert "0 of 10 points in 1 test" in run("pytest", tests, *ELECTION, "-n", "1", cwd=skeleton / "raft")
 
 
+@pytest.mark.slow
 def test_elsewhere_the_tests_that_are_named_belong_to_their_tree(skeleton, tmp_path):
     told = run("pytest", str(skeleton / "tests" / "labs"), *ELECTION, cwd=tmp_path)
     assert "0 of 10 points in 1 test" in told
     assert f"code under test: {skeleton}; judged by raftlab in {skeleton}" in told
 
 
+@pytest.mark.slow
 def test_from_the_folder_above_a_lab_its_tests_are_its_own(skeleton):
     told = run("pytest", *ELECTION, cwd=skeleton.parent)
     assert "0 of 10 points in 1 test" in told
     assert f"code under test: {skeleton}; judged by raftlab in {skeleton}" in told
 
 
+@pytest.mark.slow
 def test_where_there_is_none_a_student_is_sent_to_the_installed_one(skeleton, tmp_path):
     told = run("pytest", "-m", "2A", cwd=tmp_path, installed=skeleton)
     assert f"there is no lab in {tmp_path}; run pytest in yours: {skeleton}" in told
 
 
+@pytest.mark.slow
 def test_code_without_a_lab_is_judged_by_the_installed_one(skeleton, tmp_path):
     shutil.copytree(skeleton / "raft", tmp_path / "raft")
     (tmp_path / "test_mine.py").write_text("def test_leads(raft_cluster):\n    raft_cluster(servers=3).one_leader()\n")
@@ -84,6 +91,7 @@ def test_code_without_a_lab_is_judged_by_the_installed_one(skeleton, tmp_path):
     assert "is not implemented yet" in told
 
 
+@pytest.mark.slow
 def test_where_two_trees_could_be_meant_it_asks_which(skeleton):
     tests = str(skeleton / "tests" / "labs")
     told = run("pytest", tests, *ELECTION, cwd=ROOT)
@@ -91,6 +99,7 @@ def test_where_two_trees_could_be_meant_it_asks_which(skeleton):
     assert "10 of 10 points in 1 test" in run("pytest", tests, *ELECTION, f"--solution={ROOT}", cwd=ROOT)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("place", ["in a lab", "elsewhere"])
 def test_pytest_rewrites_the_assertions_of_tests_and_not_those_of_the_lab(skeleton, tmp_path, place):
     (tmp_path / "test_mine.py").write_text(WHAT_IS_REWRITTEN)
@@ -98,6 +107,7 @@ def test_pytest_rewrites_the_assertions_of_tests_and_not_those_of_the_lab(skelet
     assert "1 passed" in run("pytest", str(tmp_path / "test_mine.py"), "-p", "no:cacheprovider", cwd=cwd)
 
 
+@pytest.mark.slow
 def test_own_runs_are_looked_into_with_the_lab_of_the_tree_and_nobody_is_graded_with_it(tmp_path):
     tree = students_tree(tmp_path / "tree")
     (tree / "tester" / "cli.py").write_text("def main():\n    print('the lab of the tree')\n")
@@ -133,7 +143,7 @@ SCRATCH_COMMANDS = {
 }
 
 
-@pytest.mark.exhaustive(but=["pytest-other"])
+@pytest.mark.slow
 @pytest.mark.parametrize(("command", "lab"), [*((name, "other") for name in SCRATCH_COMMANDS), ("check", "installed")])
 def test_a_file_with_the_name_of_a_standard_module_is_named_once_and_never_run(tmp_path, command, lab):
     tree, words = students_tree(tmp_path / "tree"), SCRATCH_COMMANDS[command]

@@ -120,6 +120,7 @@ def code_in(wheel: Path) -> dict[str, bytes]:
 # ------------------------------------------------------------------ what is in the package
 
 
+@pytest.mark.slow
 def test_it_has_the_whole_packages_harness_and_no_solution(wheel, whole_wheel):
     files, whole = code_in(wheel), code_in(whole_wheel)
     assert {path.partition("/")[0] for path in files} == {*HARNESS}
@@ -131,6 +132,7 @@ def test_it_has_the_whole_packages_harness_and_no_solution(wheel, whole_wheel):
     assert leaks(secret, {"raft/raft.py": whole["raft/raft.py"]})
 
 
+@pytest.mark.slow
 def test_it_has_the_whole_packages_name_version_and_dependencies(wheel, whole_wheel):
     ours, whole = (message_from_bytes(members(file)["dist-info/METADATA"]) for file in (wheel, whole_wheel))
     assert (ours["Name"], ours["Version"]) == (whole["Name"], f"{whole['Version']}+simulator")
@@ -138,6 +140,7 @@ def test_it_has_the_whole_packages_name_version_and_dependencies(wheel, whole_wh
     assert ours.get_all("Requires-Dist") == [line for line in whole.get_all("Requires-Dist") if "extra ==" not in line]
 
 
+@pytest.mark.slow
 def test_each_package_describes_itself_and_says_whether_it_has_the_solutions(wheel, whole_wheel):
     ours, whole = (message_from_bytes(members(file)["dist-info/METADATA"]) for file in (wheel, whole_wheel))
     for metadata in (ours, whole):
@@ -150,13 +153,13 @@ def test_each_package_describes_itself_and_says_whether_it_has_the_solutions(whe
     assert ["contains the solutions" in metadata.get_payload() for metadata in (ours, whole)] == [False, True]
 
 
-@pytest.mark.exhaustive
+@pytest.mark.weekly
 def test_its_source_archive_gives_the_same_wheel(wheel, clone, tmp_path):
     uv("build", "-q", "-o", tmp_path, "simulator", folder=clone)  # builds the wheel from the archive
     assert code_in(next(tmp_path.glob("*.whl"))) == code_in(wheel)
 
 
-@pytest.mark.exhaustive
+@pytest.mark.weekly
 def test_an_editable_installation_is_refused(wheel, clone, tmp_path):
     with pytest.raises(AssertionError, match="leave out -e"):
         uv("pip", "install", "--python", sys.executable, "--target", tmp_path, "-e", "simulator", folder=clone)
@@ -165,6 +168,7 @@ def test_an_editable_installation_is_refused(wheel, clone, tmp_path):
 # ------------------------------------------------------------------ in a project
 
 
+@pytest.mark.slow
 def test_a_server_in_the_projects_own_raft_is_tested(wheel, tmp_path):
     own = OwnProject(tmp_path, "flat", wheel)
     own.install("uv", wheel)
@@ -176,8 +180,7 @@ def test_a_server_in_the_projects_own_raft_is_tested(wheel, tmp_path):
     assert "raft/office.py:14" in printed
 
 
-@pytest.mark.matrix
-@pytest.mark.exhaustive
+@pytest.mark.weekly
 @pytest.mark.parametrize("layout", ["flat", "src"])
 @pytest.mark.parametrize("source", ["git", "wheel"])
 def test_the_guide_works_as_written(source, layout, wheel, clone, tmp_path):
@@ -202,7 +205,7 @@ def test_the_guide_works_as_written(source, layout, wheel, clone, tmp_path):
     assert "raft/office.py:14" in printed
 
 
-@pytest.mark.exhaustive
+@pytest.mark.weekly
 def test_the_grpc_example_needs_only_the_simulator_and_grpcio(wheel, tmp_path):
     folder = Path(shutil.copytree(DOCS / "examples" / "grpc_register", tmp_path / "project"))
     guide = GUIDES / "grpc.md"
@@ -217,7 +220,7 @@ def test_the_grpc_example_needs_only_the_simulator_and_grpcio(wheel, tmp_path):
         check(folder, block, added=activated)
 
 
-@pytest.mark.exhaustive
+@pytest.mark.weekly
 @pytest.mark.parametrize("installer", ["pip", "uv"])
 def test_each_form_replaces_the_other_and_uninstalls_whole(installer, wheel, whole_wheel, tmp_path):
     own = OwnProject(tmp_path, "src", wheel)
@@ -236,7 +239,7 @@ def test_each_form_replaces_the_other_and_uninstalls_whole(installer, wheel, who
         own.run("pytest", "-q", expected=int(step == whole_wheel))
 
 
-@pytest.mark.exhaustive
+@pytest.mark.weekly
 def test_a_folder_that_pip_leaves_behind_is_named_if_it_may_hide_the_project(wheel, whole_wheel, tmp_path):
     own = OwnProject(tmp_path, "flat", wheel)
     own.install("pip", whole_wheel)
@@ -305,25 +308,25 @@ def failed(wheel, tmp_path_factory) -> OwnProject:
     return own
 
 
-@pytest.mark.exhaustive
+@pytest.mark.weekly
 @pytest.mark.parametrize("command", [command for commands in COMMANDS.values() for command in commands])
 def test_a_command_works_or_says_how_to_get_the_reference(command, failed):
     arguments, code, shown = WORKING.get(command, ([], 2, SIMULATOR_ONLY))
     assert shown in failed.run("tester", command, *arguments, expected=code)
 
 
-@pytest.mark.exhaustive
+@pytest.mark.weekly
 @pytest.mark.parametrize("arguments", ABOUT_THE_LAB, ids=["dialogues", "a part", "a solution", "a graded test"])
 def test_the_projects_raft_is_not_taken_for_a_solution_of_the_lab(arguments, failed):
     assert SIMULATOR_ONLY in failed.run("tester", *arguments, expected=2)
 
 
-@pytest.mark.exhaustive
+@pytest.mark.weekly
 def test_pytest_outside_a_lab_leads_to_the_command_that_makes_one(failed, tmp_path):
     assert "tester new DIR" in run(failed.commands / "pytest", "-m", "2A", folder=tmp_path, expected=4)
 
 
-@pytest.mark.exhaustive
+@pytest.mark.weekly
 def test_a_lab_asks_for_its_own_harness(failed, tmp_path):
     run(sys.executable, "-m", "tester", "new", tmp_path, folder=ROOT)
     assert INSTALL in run(failed.commands / "pytest", "-m", "2A", folder=tmp_path, expected=4)

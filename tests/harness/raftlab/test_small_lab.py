@@ -47,6 +47,7 @@ def lab(files, tmp_path, monkeypatch) -> Path:
     return tmp_path / "lab"
 
 
+@pytest.mark.slow
 def test_it_has_few_files_and_no_harness(lab, files):
     assert is_small_lab(lab)
     assert len(files) <= 150
@@ -64,6 +65,7 @@ def lab_of(release, folder: Path, file: str, old: bytes, changed: bytes) -> Path
     return folder
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "change",
     [
@@ -86,6 +88,7 @@ def test_a_lab_of_another_harness_gets_a_warning_until_it_is_updated(release, la
     assert (other / "raft/raft.py").read_text() == "mine = True"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("lost", [WHEELS, "release.json"])
 def test_an_update_restores_what_a_copy_has_lost(release, lab, files, monkeypatch, lost):
     shutil.move(lab / lost, lab.parent)
@@ -95,6 +98,7 @@ def test_an_update_restores_what_a_copy_has_lost(release, lab, files, monkeypatc
     assert {path.relative_to(lab).as_posix(): path.read_bytes() for path in lab.rglob("*") if path.is_file()} == files
 
 
+@pytest.mark.slow
 def test_a_lab_of_a_newer_harness_is_refused_with_the_remedy(release, tmp_path):
     newer = lab_of(release, tmp_path / "newer", "pyproject.toml", rb'version = ".*"', b'version = "0.100.0"')
     with pytest.raises(UsageError, match="pip install") as refused:
@@ -108,6 +112,7 @@ def lab_of_version(release, folder: Path, version: str) -> Path:
     return lab_of(release, folder, "pyproject.toml", rb'version = ".*"', f'version = "{version}"'.encode())
 
 
+@pytest.mark.slow
 def test_versions_of_the_lab_and_the_harness_are_compared_as_numbers(release, tmp_path, monkeypatch):
     monkeypatch.setenv("RAFTLAB_CHECKED", "")
     older, newer = (lab_of_version(release, tmp_path / version, version) for version in ("0.9.0", "0.10.0"))
@@ -120,6 +125,7 @@ def test_versions_of_the_lab_and_the_harness_are_compared_as_numbers(release, tm
         harness_warning(newer)
 
 
+@pytest.mark.slow
 def test_an_edited_pyproject_gets_the_new_version_with_the_new_wheel(release, lab, tmp_path, monkeypatch):
     older, edit = lab_of_version(release, tmp_path / "older", "0.0.9"), b'[tool.mine]\nversion = "1"\n'
     (older / "pyproject.toml").write_bytes(edit + (older / "pyproject.toml").read_bytes())
@@ -132,12 +138,14 @@ def test_an_edited_pyproject_gets_the_new_version_with_the_new_wheel(release, la
     assert harness_warning(older) == ""
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("version", ["0.0.9", "0.9.0", "0.100.0"])
 def test_another_wheel_beside_the_labs_own_causes_no_warning(lab, version):
     (lab / WHEELS / f"raftlab-{version}+students.r0-py3-none-any.whl").touch()
     assert harness_warning(lab) == ""
 
 
+@pytest.mark.slow
 def test_the_newer_wheel_counts_in_a_lab_that_was_copied_over_an_older_one(release, tmp_path, monkeypatch):
     for version in ("0.9.0", "0.10.0"):
         shutil.copytree(lab_of_version(release, tmp_path / version, version), tmp_path / "lab", dirs_exist_ok=True)
@@ -161,6 +169,7 @@ def test_a_wrong_folder_is_refused_before_anything_is_installed(place, monkeypat
         new.main()
 
 
+@pytest.mark.slow
 def test_students_commands_use_the_labs_code_and_tests_and_others_do_not(lab):
     (lab / "tests/labs/test_2a_election.py").write_text(
         "from tester.parts import part\n\n@part('2A', points=7)\n"
@@ -188,7 +197,7 @@ def given_handlers(files):
             yield f"{server.service_name}.{name}", *typing.get_type_hints(getattr(server, name)).values()
 
 
-@pytest.mark.exhaustive
+@pytest.mark.weekly
 @pytest.mark.parametrize("checker", ["mypy", "pyright"])
 def test_a_type_checker_finds_only_the_misspelt_field_of_each_reply(lab, files, checker):
     lines = ["from typing import assert_type", "from labrpc import AsyncClientEnd"]
@@ -216,6 +225,7 @@ def test_a_type_checker_finds_only_the_misspelt_field_of_each_reply(lab, files, 
 # ------------------------------------------------------------------ handouts
 
 
+@pytest.mark.slow
 def test_handout_0_leads_to_a_passing_test(lab, run_pytest):
     follow_handout_0(lab)
 
@@ -225,6 +235,7 @@ def test_handout_0_leads_to_a_passing_test(lab, run_pytest):
     result.stdout.fnmatch_lines(["PASSED *test_initial_election*"] * 3)
 
 
+@pytest.mark.slow
 def test_all_pages_begin_with_the_same_part(files):
     pages = files["README.md"], files["docs/handouts/0.md"], (ROOT / "README.md").read_bytes()
     assert {part for page in pages for part in re.findall(rb"pytest -m (\w+)", page)} == {b"2A"}

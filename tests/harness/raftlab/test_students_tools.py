@@ -23,9 +23,12 @@ from tester.course.update.small_lab import small_lab
 from tester.course.update.update_tree import update_tree
 from tester.course.update.write_tree import write_tree
 from tests.harness.conftest import ROOT
+from tests.harness.marks import weekly
 from tests.harness.own_pytest import outside_of_pytest
 from tests.harness.pythons import environment
 from tests.harness.raftlab.editor import debugged
+
+pytestmark = pytest.mark.slow
 
 BIN = Path(sys.executable).parent
 
@@ -70,7 +73,7 @@ def with_raft(lab: Path, more: str = MORE) -> int:
     return source.partition("# a breakpoint")[0].count("\n") + 1
 
 
-@pytest.mark.parametrize("version", ["", pytest.param("3.15", marks=pytest.mark.exhaustive)], ids=["this", "newest"])
+@pytest.mark.parametrize("version", ["", *weekly("3.15")], ids=["this", "newest"])
 def test_a_debugger_stops_only_at_breakpoints_and_changes_nothing(lab, version):
     python = environment(version, "debugpy") if version else sys.executable
     line, test = with_raft(lab), "tests/labs/test_2c_persistence.py::test_persist_basic"
@@ -120,10 +123,8 @@ def test_pulse(own_cluster):
 """
 
 
-@pytest.mark.matrix
-@pytest.mark.exhaustive(but=["this-virtual"])
-@pytest.mark.parametrize("clock", ["virtual", "real"])
-@pytest.mark.parametrize("version", ["", "3.15"], ids=["this", "newest"])
+@pytest.mark.parametrize("clock", ["virtual", *weekly("real")])
+@pytest.mark.parametrize("version", ["", *weekly("3.15")], ids=["this", "newest"])
 def test_a_debugger_does_not_stop_at_a_crash_in_any_kind_of_thread(tmp_path, version, clock):
     python = environment(version, "debugpy") if version else sys.executable
     (tmp_path / "pulse.py").write_text(THREADS)
@@ -155,7 +156,7 @@ def test_a_fresh_lab_is_clean(release, tmp_path, is_small):
         assert usual == of_root
 
 
-@pytest.mark.parametrize("version", ["", pytest.param("3.15", marks=pytest.mark.exhaustive)], ids=["this", "newest"])
+@pytest.mark.parametrize("version", ["", *weekly("3.15")], ids=["this", "newest"])
 def test_coverage_has_the_lines_that_ran_and_no_others(lab, version):
     python = environment(version, "pytest-cov") if version else sys.executable
     line = with_raft(lab, MORE + "\n\ndef never_called():\n" + "    print()\n" * 300)
@@ -218,9 +219,8 @@ def test_an_update_names_the_new_wheel_and_keeps_an_edit(release, tmp_path, monk
     assert ("edited = true" in (lab / "pyproject.toml").read_text()) == is_edited
 
 
-@pytest.mark.matrix
+@pytest.mark.weekly
 @KINDS
-@pytest.mark.exhaustive
 def test_uv_runs_the_lab_after_an_update_and_in_a_partners_clone(release, tmp_path, monkeypatch, is_old, is_edited):
     lab = written(release, tmp_path / "my lab", is_old, is_edited)
     said = run(BIN / "uv", "run", "-v", "pytest", "-k", "test_initial_election", folder=lab, expected=1)
@@ -234,9 +234,8 @@ def test_uv_runs_the_lab_after_an_update_and_in_a_partners_clone(release, tmp_pa
     run(BIN / "uv", "run", *options, "python", "-c", IS_CORRECTED, folder=clone)
 
 
-@pytest.mark.matrix
+@pytest.mark.weekly
 @KINDS
-@pytest.mark.exhaustive
 def test_pip_installs_the_updated_lab_without_asking_for_its_name(release, tmp_path, monkeypatch, is_old, is_edited):
     lab = written(release, tmp_path / "C# or 100%41" / "my lab", is_old, is_edited)
     update(lab, release, monkeypatch)
@@ -260,7 +259,7 @@ def test_pip_installs_the_updated_lab_without_asking_for_its_name(release, tmp_p
     run(python, "-c", IS_CORRECTED, folder=lab)
 
 
-@pytest.mark.exhaustive
+@pytest.mark.weekly
 @pytest.mark.parametrize("by_uv", [False, True], ids=["as under pipx", "as under uvx"])
 def test_the_commands_that_tester_new_advises_work_without_its_environment(tmp_path, monkeypatch, by_uv):
     monkeypatch.chdir(tmp_path)

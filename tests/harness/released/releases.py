@@ -41,9 +41,6 @@ from tests.harness.conftest import ROOT
 __all__ = ["COMMITS", "WITH_SAMPLES", "assert_contains", "check_out", "hand_ins_of", "rows_of", "unpack"]
 
 COMMITS = {
-    "0.1.0": "acc5f506a490c63f4f5fe3535c1660b6a62bd39f",
-    "0.1.0-5fdf2e1": "5fdf2e173af79c63dbb4258f1ac21f0afc0994cc",
-    "0.2.0": "79f6a2d2e4d4df2eafacad0054239b84ef5229d8",
     "0.3.0": "b5663fab644e47663cce04b470e157a9b42cc06c",
     "0.4.0": "5b1aa0b3a2e5aef1210adc189eb3d1b2e8b6f0cd",
     "0.5.0": "09193ce7cee35420b89e5806324506f28fddb176",
@@ -53,12 +50,12 @@ COMMITS = {
     "0.9.0": "6817f8d5146b232cbca6210288388ccf22db964f",
     "0.10.0": "49003ed101bc1246911073aeb13e3df58bb74460",
 }
-"""The commit of each release, the earliest first. The second release had the version number of the first."""
+"""The commits whose code makes labs for the tests of updates, the earliest first."""
 
 WITH_SAMPLES = sorted(
     file.name.removeprefix("release-").removesuffix(".tar.xz") for file in Path(__file__).parent.glob("release-*.xz")
 )
-"""The releases that have an archive. A release gets its archive before its commit is known."""
+"""The releases that have an archive."""
 
 
 def unpack(release: str, folder: Path) -> Path:

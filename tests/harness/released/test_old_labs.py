@@ -13,8 +13,11 @@ import pytest
 
 from tester.course.update.marker import marker_in
 from tests.harness.conftest import ROOT
+from tests.harness.marks import weekly
 from tests.harness.own_pytest import outside_of_pytest, run_tester
 from tests.harness.released.releases import COMMITS, assert_contains, check_out, unpack
+
+RELEASES = [*COMMITS]
 
 
 def graded_tests_in(lab: Path) -> dict[str, bytes]:
@@ -43,6 +46,7 @@ def test_the_marker_of_a_lab_has_its_fields(tmp_path, release, lab):
     assert_contains(json.loads(marker_in(folder).text()), json.loads((folder / "release.json").read_bytes()))
 
 
+@pytest.mark.slow
 def test_a_course_still_hands_out_the_same_parts_and_the_given_raft(tmp_path, monkeypatch):
     monkeypatch.chdir(unpack("0.10.0", tmp_path) / "course")
 
@@ -53,6 +57,7 @@ def test_a_course_still_hands_out_the_same_parts_and_the_given_raft(tmp_path, mo
     assert Path("new-lab/given/raft/raft.py").is_file()
 
 
+@pytest.mark.slow
 def test_a_marker_with_hashes_of_contents_tells_a_comment_from_an_edit(tmp_path):
     lab, path = unpack("0.7.0", tmp_path) / "lab", "tests/labs/test_2a_election.py"
     marker, tests = marker_in(lab), (lab / path).read_bytes()
@@ -74,10 +79,8 @@ def test_students_still_get_all_pages_of_a_course(tmp_path, monkeypatch, release
     assert {file: ("new-lab" / file).read_bytes() for file in pages} == pages
 
 
-@pytest.mark.matrix
 @pytest.mark.slow
-@pytest.mark.exhaustive(but=["0.3.0"])
-@pytest.mark.parametrize("release", [*COMMITS][[*COMMITS].index("0.3.0") :])
+@pytest.mark.parametrize("release", [*weekly(*RELEASES[:-1]), RELEASES[-1]])
 def test_a_small_lab_is_updated_and_keeps_the_students_code(tmp_path, monkeypatch, release):
     source, lab = check_out(release, tmp_path / "source"), tmp_path / "lab"
     environment = {**outside_of_pytest(), "PYTHONPATH": str(source)}

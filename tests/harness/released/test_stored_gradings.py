@@ -122,6 +122,7 @@ def test_every_stored_fact_is_asked_for_by_its_name(enter, course):
     assert stored - {call.args[1] for call in fact.call_args_list} == {"settings"}  # it is for other programs
 
 
+@pytest.mark.slow
 def test_the_facts_of_uploads_are_read_field_by_field(tmp_path):
     """The sample has the two facts that 0.6.0 added to format 3, from a term on Moodle 5.1.3."""
     stored = json.loads(Path(__file__).with_name("facts-of-uploads.json").read_bytes())
@@ -158,6 +159,7 @@ def test_the_submissions_of_a_grading_are_read_field_by_field(enter, course):
         assert_contains(submission, row)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("course", POINTS)
 def test_the_outcomes_of_a_grading_are_read_field_by_field(enter, course):
     grades = enter(course)
@@ -234,6 +236,7 @@ def test_a_term_remembers_the_version_of_its_tests(enter, monkeypatch, version, 
         assert len(outdated_results(store, ["2A"], scores)) == warnings
 
 
+@pytest.mark.slow
 def test_a_term_keeps_the_cost_of_its_risks(enter):
     """Bo has failed three tests of 5 points. Only one of these runs was harmless, and it costs half."""
     enter("0.7.0/term")
@@ -242,6 +245,7 @@ def test_a_term_keeps_the_cost_of_its_risks(enter):
     assert column_of("2A/upload.csv", "Grade", "Full name") == {"ann": "80", "bo": "79.17"}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("course", "grade"), [("0.8.0/term", "81.67"), ("0.9.0/term", "63.33")])
 def test_a_term_with_a_harmful_risk_gives_the_same_upload(enter, course, grade):
     enter(course)
@@ -250,6 +254,7 @@ def test_a_term_with_a_harmful_risk_gives_the_same_upload(enter, course, grade):
     assert column_of("2A/upload.csv", "Grade", "Full name") == {"ann": "80", "bo": grade}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("command", ["grade 2A/submissions --parts 2A", "handouts --no-pdf"])
 def test_a_term_keeps_another_course_file_from_overwriting_its_files(enter, command):
     hand_ins_of(enter("0.9.0/term"), Path("2A/submissions"))
@@ -261,6 +266,7 @@ def test_a_term_keeps_another_course_file_from_overwriting_its_files(enter, comm
     assert "belong to course.toml" in flattened(printed)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("secret", "is_warned"), [(None, False), ("ab" * 32, True)], ids=["original", "another"])
 def test_a_term_recognises_its_secret(enter, secret, is_warned):
     enter("0.9.0/term")
@@ -285,6 +291,7 @@ def test_a_term_tells_its_upload_from_an_export(enter):
         assert not is_written_file(store, Path("2A/worksheet.csv").read_bytes())
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("added", "warnings"), [("# a comment", 0), ("LIMIT = 1", 1)])
 def test_a_term_remembers_the_content_of_its_tests(enter, monkeypatch, added, warnings):
     grades, tests = enter("0.7.0/term"), Path("../lab/tests/labs/test_2a_election.py").resolve()
@@ -303,7 +310,7 @@ def test_a_grading_of_the_first_release_goes_on(enter):
     assert column_of("grades/class.csv", "total", "submission") == POINTS["0.1.0/course"]
 
 
-@pytest.mark.exhaustive
+@pytest.mark.weekly
 def test_a_grading_with_days_late_goes_on(enter):
     shutil.rmtree(hand_ins_of(enter("0.1.0-5fdf2e1/course"), Path("hand-ins")) / "bob")
     Path("late.csv").write_text(Path("late.csv").read_text().replace("bob,0\n", ""))
@@ -312,7 +319,6 @@ def test_a_grading_with_days_late_goes_on(enter):
 
 
 @pytest.mark.slow
-@pytest.mark.exhaustive(but=["0.2.0/course"])
 @pytest.mark.parametrize("course", ["0.2.0/course", "0.3.0/course"])
 def test_a_further_student_is_graded_and_the_earlier_points_and_reports_stay(enter, course):
     grades = enter(course)

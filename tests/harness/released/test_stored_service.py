@@ -85,7 +85,6 @@ def test_an_added_node_knows_how_it_joined_and_whom_it_has_seen(tmp_path):
 
 
 @pytest.mark.slow
-@pytest.mark.exhaustive(but=["0.2.0"])
 @pytest.mark.parametrize("release", FIRST_PORT)
 def test_the_nodes_start_again_and_the_added_one_leads(tmp_path, release):
     if not shutil.which("bwrap") or subprocess.run([*OWN_NETWORK, "true"], capture_output=True, check=False).returncode:

@@ -36,6 +36,7 @@ def zip_of(method, *pieces):
     return out.getvalue()
 
 
+@pytest.mark.slow
 @METHODS
 def test_a_zip_bomb_is_unpacked_only_up_to_the_limit(method):
     bomb = zip_of(method, *[bytes(CAP)] * 2)
@@ -43,6 +44,7 @@ def test_a_zip_bomb_is_unpacked_only_up_to_the_limit(method):
     assert capped(lambda: ZipSource(bomb).read(["a.py"])) == {"a.py": bytes(MOST_FILE + 1)}
 
 
+@pytest.mark.slow
 def test_an_lzma_member_that_asks_for_a_huge_dictionary_does_not_get_it():
     archive = bytearray(zip_of(zipfile.ZIP_LZMA, b"pass"))
     struct.pack_into("<I", archive, archive.index(b"a.py") + len("a.py") + 5, 1 << 30)
@@ -120,6 +122,7 @@ def test_a_message_of_several_megabytes_is_read_whole():
     assert [socket_messages.read(file) for _ in range(3)] == [message, b"next", None]
 
 
+@pytest.mark.slow
 def test_thousands_of_columns_with_only_a_heading_are_left_out(tmp_path):
     import openpyxl
 

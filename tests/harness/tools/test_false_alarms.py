@@ -51,12 +51,14 @@ def command_line(*arguments: str) -> CommandResult:
     return CliRunner().invoke(false_alarms.app, arguments)
 
 
+@pytest.mark.slow
 def test_a_correct_design_passes_in_a_worker_process():
     result = command_line("batching", "--part", "2A", "--runs", "1", "--workers", "1")
     assert result.exit_code == 0, result.output
     assert f"None of {len(graded_tests('2A'))} runs failed." in result.output
 
 
+@pytest.mark.slow
 def test_the_page_tells_of_all_that_is_known(all_pass):
     assert command_line("batching", "--part", "2A", "--runs", "2", "--out", "page.md").exit_code == 0
     tests = len(graded_tests("2A"))
@@ -99,6 +101,7 @@ def test_a_measurement_names_its_commit_and_uncommitted_changes(tmp_path):
     assert Measurement.here(tmp_path / "installed", []).code.startswith("raftlab "), "the commit is another project's"
 
 
+@pytest.mark.slow
 def test_a_run_of_other_code_than_the_campaign_began_with_does_not_count(all_pass, monkeypatch):
     monkeypatch.setattr(run_missing, "key_of", lambda *_: "changed")
     result = command_line("batching", "--part", "2A", "--runs", "1")
@@ -156,6 +159,7 @@ def test_what_fails_is_told_with_the_command_that_replays_it(tmp_path, monkeypat
     assert "runs failed.\n\n- odd, `test_" in Path("page.md").read_text()
 
 
+@pytest.mark.slow
 def test_a_run_counts_until_its_design_changes(tmp_path):
     known = {variant.name: variant for variant in correct_designs.load_all(ROOT)}
     assert len({variant.fingerprint(ROOT) for variant in known.values()}) == len(known)
@@ -166,6 +170,7 @@ def test_a_run_counts_until_its_design_changes(tmp_path):
     assert copied.fingerprint(ROOT) != known["batching"].fingerprint(ROOT)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("arguments", "expected"),
     [

@@ -38,7 +38,7 @@ def folder(tmp_path, monkeypatch) -> Path:
 # ------------------------------------------------------------------ pages
 
 
-@pytest.mark.exhaustive
+@pytest.mark.weekly
 def test_the_pages_are_what_the_kept_runs_show():
     result = command_line("--check")
     assert result.exit_code == 0, result.output
@@ -57,7 +57,7 @@ def test_a_missing_page_is_written_from_its_saved_run(tmp_path, monkeypatch):
     assert (folder / "double-vote.md").read_text() == (GALLERY / "double-vote.md").read_text()
 
 
-@pytest.mark.exhaustive
+@pytest.mark.weekly
 def test_a_changed_page_is_named_and_can_be_renewed(folder):
     page = folder / "double-vote.md"
     made = page.read_text()
@@ -73,7 +73,7 @@ def test_a_changed_page_is_named_and_can_be_renewed(folder):
     assert command_line("double-vote", "--check", "--out", str(folder)).exit_code == 0
 
 
-@pytest.mark.exhaustive
+@pytest.mark.weekly
 def test_a_run_that_fails_no_more_is_named_and_found_again(folder):
     kept = folder / "vote-not-saved.json"
     found = kept.read_text()
@@ -99,6 +99,7 @@ def test_nothing_of_this_machine_is_on_a_page():
 # ------------------------------------------------------------------ mistakes of the user, and of ours
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("arguments", "expected"),
     [
@@ -112,6 +113,7 @@ def test_a_mistake_of_the_user_is_told(arguments, expected):
     assert expected in str(result.exception)
 
 
+@pytest.mark.slow
 def test_a_mutant_that_no_longer_fits_is_an_error(monkeypatch, tmp_path, folder):
     changed = shutil.copytree(MUTANTS, tmp_path / "mutants")
     text = (changed / "double-vote.toml").read_text()
@@ -140,6 +142,7 @@ def test_a_malformed_entry_is_an_error(tmp_path, entry, expected):
 # ------------------------------------------------------------------ the mistakes are caught
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("mutant", "test", "seed", "verdict"),
     [

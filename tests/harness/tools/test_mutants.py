@@ -99,6 +99,7 @@ def test_every_mutant_fits_the_reference_and_compiles(path):
     assert mutant.misconception.endswith((".", "?")), "a misconception is a sentence"
 
 
+@pytest.mark.slow
 def test_each_mistake_that_others_have_reported_names_source_and_harm():
     reported = [mutant for mutant in mutants.load_all(FOLDER) if mutant.source]
     assert len(reported) >= 100
@@ -107,6 +108,7 @@ def test_each_mistake_that_others_have_reported_names_source_and_harm():
         assert mutant.harm, mutant.name
 
 
+@pytest.mark.slow
 def test_there_are_enough_mistakes_of_each_part_and_no_two_are_the_same():
     known = mutants.load_all(FOLDER)
     count = Counter(mutant.part for mutant in known)
@@ -120,6 +122,7 @@ def test_there_are_enough_mistakes_of_each_part_and_no_two_are_the_same():
     assert len({mutant.difference(ROOT) for mutant in known}) == len(known)
 
 
+@pytest.mark.slow
 def test_a_mutant_that_no_longer_fits_is_an_error(tmp_path):
     path = tmp_path / "stale.toml"
     text = (FOLDER / "double-vote.toml").read_text()
@@ -144,6 +147,7 @@ def test_a_malformed_mutant_is_an_error(tmp_path, text):
 # ------------------------------------------------------------------ the command
 
 
+@pytest.mark.slow
 def test_a_mutant_that_cannot_be_imported_is_not_counted_as_caught(two_tests, tmp_path):
     (tmp_path / "broken.toml").write_text(EQUIVALENT.replace("return 1 + servers // 2", "return ("))
     result = command_line("--folder", str(tmp_path))
@@ -171,6 +175,7 @@ def test_a_mutant_is_caught_in_a_worker_process_and_its_report_is_measured_once(
     assert "median 1 lines" in command_line(*command, reports=True).output
 
 
+@pytest.mark.slow
 def test_a_sample_of_the_mistakes_is_caught():
     names = [
         "applier-not-woken",
@@ -191,7 +196,7 @@ def test_a_sample_of_the_mistakes_is_caught():
     assert {each["first"]["seed"] for each in found} == {1}
 
 
-@pytest.mark.exhaustive(but=["any-vote-request-resets-the-timer-test_only_one_can_lead"])
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("mutant", "test"),
     [
@@ -214,7 +219,7 @@ def test_a_test_sharpened_for_a_mistake_catches_it(tmp_path, mutant, test):
     golden(found.text)
 
 
-@pytest.mark.exhaustive
+@pytest.mark.weekly
 def test_a_mistake_that_survives_is_named_and_is_exit_code_1(two_tests, tmp_path):
     mistakes = tmp_path / "mistakes"
     mistakes.mkdir()
@@ -240,6 +245,7 @@ def test_a_mistake_that_survives_is_named_and_is_exit_code_1(two_tests, tmp_path
     assert "(§5) | “None.” | **survives** |  |" in page.read_text()
 
 
+@pytest.mark.slow
 def test_runs_end_at_the_first_catch_and_a_fuller_campaign_goes_on_from_there(monkeypatch, tmp_path):
     answer_with(monkeypatch, lambda task: Result(verdict=NO if task.job.test == "test_many_elections" else None))
     mutant = only(tmp_path, "double-vote")
@@ -257,6 +263,7 @@ def test_runs_end_at_the_first_catch_and_a_fuller_campaign_goes_on_from_there(mo
     assert {parts[line["test"]] for line in kept()} == set(PARTS)
 
 
+@pytest.mark.slow
 def test_a_killed_campaign_goes_on_where_it_was(monkeypatch):
     command = [sys.executable, "-m", "tests.tools.mutants", "double-vote", "--runs", "12", "--full"]
     environment = {**os.environ, "PYTHONPATH": str(ROOT)}
@@ -275,7 +282,7 @@ def test_a_killed_campaign_goes_on_where_it_was(monkeypatch):
     assert sorted(runs) == sorted(order([test.name for test in graded_tests("2A")], range(1, 13))), "each once"
 
 
-@pytest.mark.exhaustive
+@pytest.mark.weekly
 def test_ctrl_c_says_that_the_same_command_goes_on():
     command = [sys.executable, "-m", "tests.tools.mutants", "double-vote", "--runs", "60", "--full"]
     environment = {**os.environ, "PYTHONPATH": str(ROOT)}
@@ -288,6 +295,7 @@ def test_ctrl_c_says_that_the_same_command_goes_on():
     assert "stopped; the results are saved, and the same command, without --fresh, continues from there" in said
 
 
+@pytest.mark.slow
 def test_a_run_has_its_time_however_busy_the_machine_is():
     with interrupts.limits(cpu_s=0.2):
         time.sleep(0.5)  # others have the machine
@@ -307,6 +315,7 @@ def test_each_schedule_has_its_own_runs_and_the_page_names_it(monkeypatch, tmp_p
     assert " --runs 1 --schedule pct --folder few --no-reports`" in Path("pct.md").read_text()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("arguments", "expected"),
     [
@@ -326,6 +335,7 @@ def test_a_mistake_of_the_user_is_told(arguments, expected):
     assert not RUNS.exists()
 
 
+@pytest.mark.slow
 def test_the_help_has_an_example():
     result = command_line("--help")
     assert "python -m tests.tools.mutants double-vote --runs 40 --full" in result.output
@@ -333,6 +343,7 @@ def test_the_help_has_an_example():
     assert command_line("--runs", "0").exit_code == 2
 
 
+@pytest.mark.slow
 def test_a_worker_that_dies_is_a_fault_of_the_harness(monkeypatch):
     monkeypatch.setattr("sys.executable", "/bin/false")
     result = command_line("double-vote")
@@ -397,6 +408,7 @@ def test_what_a_known_catch_makes_needless_is_not_run():
     ) == [[]]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("is_full", [False, True], ids=["until caught", "--full"])
 @pytest.mark.usefixtures("two_tests")
 def test_the_remaining_time_is_estimated_only_if_all_planned_runs_will_be_made(tmp_path, monkeypatch, is_full):

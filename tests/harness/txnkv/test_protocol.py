@@ -15,6 +15,8 @@ from labrpc import shard_of
 from txnkv import ledger
 from txnkv.rpc import DecideArgs, FinishArgs, Locked, PrepareArgs, Txn
 
+pytestmark = pytest.mark.slow
+
 KEYS = ("a", "b")
 STALE = -1
 

@@ -70,6 +70,7 @@ def test_a_backlog_is_reported_even_if_all_operations_began_in_the_end(late):
 GETS = (*QUICK, *OPEN_LOOP, "--read-share", "1")  # a put may wait for a busy disk longer than this load lasts
 
 
+@pytest.mark.slow
 def test_the_memory_of_its_own_node_is_measured(tmp_path):
     file = tmp_path / "result.json"
     done = kvraft("bench", "--nodes", "1", *GETS, "--warm-up", "0", "--json", str(file))
@@ -79,7 +80,7 @@ def test_the_memory_of_its_own_node_is_measured(tmp_path):
     assert "cpu_an_operation" not in facts["cluster"], "the nodes' share is not known"
 
 
-@pytest.mark.exhaustive
+@pytest.mark.weekly
 def test_a_cluster_of_its_own(tmp_path):
     file = tmp_path / "result.json"
     done = kvraft("bench", "--nodes", "3", *GETS, "--data", str(tmp_path / "data"), "--json", str(file), "--plain")
@@ -106,7 +107,7 @@ def under_way(tmp_path: Path, *arguments: str) -> Iterator[subprocess.Popen[str]
         yield process
 
 
-@pytest.mark.exhaustive
+@pytest.mark.weekly
 @pytest.mark.parametrize("number", [signal.SIGTERM, signal.SIGHUP], ids=["told to end", "its terminal is gone"])
 def test_a_signal_ends_it_with_what_there_was_and_leaves_no_node(tmp_path, number):
     with under_way(tmp_path, "--nodes", "1", "--seconds", "60") as bench:
@@ -146,7 +147,7 @@ def test_the_leader_is_killed_once_there_is_load(monkeypatch, capsys):
     assert "worst 1500 ms of 3" in capsys.readouterr().out
 
 
-@pytest.mark.exhaustive
+@pytest.mark.weekly
 def test_a_node_that_ended_meanwhile_is_told_of(tmp_path):
     """With fewer followers a write takes less work, so the figures are not those of the cluster that was asked for."""
     with under_way(tmp_path, "--nodes", "3", "--seconds", "1.5") as bench:
@@ -157,6 +158,7 @@ def test_a_node_that_ended_meanwhile_is_told_of(tmp_path):
     assert bench.returncode == 1
 
 
+@pytest.mark.slow
 def test_a_good_file_is_not_replaced_by_a_worse_one(quick_disks, local, tmp_path):
     cluster, file = local(), tmp_path / "[old].json"
     file.write_text("a thesis")
@@ -175,6 +177,7 @@ def test_a_good_file_is_not_replaced_by_a_worse_one(quick_disks, local, tmp_path
     assert f"[old].json.partial: node {down} did not answer" in compared
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("arguments", "code", "message"),
     [
@@ -195,6 +198,7 @@ def test_what_cannot_be_is_refused_in_one_line(arguments, code, message):
     assert len(done.stderr.splitlines()) == 1
 
 
+@pytest.mark.slow
 def test_a_cluster_that_is_not_there_is_told_in_one_line(unused_address):
     nobody = unused_address()
     done = kvraft_process("bench", "--nodes-at", nobody)
@@ -203,6 +207,7 @@ def test_a_cluster_that_is_not_there_is_told_in_one_line(unused_address):
     assert len(done.stderr.splitlines()) == 1
 
 
+@pytest.mark.slow
 def test_a_bad_token(quick_disks, local, tmp_path):
     cluster = local(token="s3cret")
     cluster.leader()

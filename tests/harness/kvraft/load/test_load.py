@@ -156,6 +156,7 @@ def history_of(records: list[Recorded]) -> list[Operation]:
     return history
 
 
+@pytest.mark.slow
 def test_everything_is_counted_and_recorded_once(quick_disks, local):
     cluster = local()
     cluster.leader()
@@ -190,7 +191,7 @@ def setup(records: list[Recorded], load: Load) -> int:
     return len(made)
 
 
-@pytest.mark.exhaustive(but=["index"])
+@pytest.mark.slow
 @pytest.mark.parametrize("reads", ["index", "lease", "log"])
 def test_reads_are_linearizable_while_leaders_change(quick_disks, local, reads):
     cluster = local()
@@ -222,6 +223,7 @@ def disturb(cluster, records):
         wait_for_answers()
 
 
+@pytest.mark.slow
 def test_in_an_open_loop_waiting_counts_from_when_it_was_due(steady_clock):
     load = Load(clients=1, rate=100, read_share=1, seconds=1.5, warm_up=0)
     records: list[Recorded] = []
@@ -240,6 +242,7 @@ def test_in_an_open_loop_waiting_counts_from_when_it_was_due(steady_clock):
     assert closed.corrected("get").percentile(90) > 0.1
 
 
+@pytest.mark.slow
 def test_a_rate_is_over_all_the_time_that_was_measured(steady_clock):
     records: list[Recorded] = []
     seconds: list[Any] = []
@@ -250,6 +253,7 @@ def test_a_rate_is_over_all_the_time_that_was_measured(steady_clock):
     assert found.throughput == pytest.approx(2 / max(0.4, until)), "the last was due after 0.2 s"
 
 
+@pytest.mark.slow
 def test_a_rate_is_over_no_time_in_which_only_lost_operations_ended(steady_clock):
     load = Load(clients=2, read_share=1, seconds=0.6, warm_up=0)
     found = run(load, ["nowhere:1"], connect=LOSING)
@@ -261,12 +265,14 @@ def test_a_rate_is_over_no_time_in_which_only_lost_operations_ended(steady_clock
     assert found.elapsed >= 1, "who was stopped had asked until then"
 
 
+@pytest.mark.slow
 def test_the_clients_cpu_is_that_of_what_counts(steady_clock):
     load = Load(clients=2, connections=1, read_share=1, seconds=0.2, warm_up=1.5)
     found = run(load, ["nowhere:1"], connect=SLOW)
     assert 0 < found.client_cpu < found.elapsed + 0.1, "one thread computes no more than that"
 
 
+@pytest.mark.slow
 def test_a_load_that_is_too_much_says_so(steady_clock):
     load = Load(clients=1, rate=3000, read_share=1, seconds=0.3, warm_up=0, timeout=0.1)
     found = run(load, ["nowhere:1"], connect=SLOW)
@@ -274,6 +280,7 @@ def test_a_load_that_is_too_much_says_so(steady_clock):
     assert found.never_begun + found.count == pytest.approx(900, abs=1)
 
 
+@pytest.mark.slow
 def test_a_load_is_stopped_before_its_time(steady_clock):
     stop = threading.Event()
     began = time.monotonic()
@@ -284,6 +291,7 @@ def test_a_load_is_stopped_before_its_time(steady_clock):
     assert found.answered > 10
 
 
+@pytest.mark.slow
 def test_clients_that_die_while_they_are_stopped_leave_no_result():
     """Some of their operations are missing from the counts and from the records."""
     stop = threading.Event()
@@ -304,6 +312,7 @@ def test_a_terminal_that_goes_away_ends_what_is_not_under_nohup(is_ignored):
         signal.signal(signal.SIGHUP, before)
 
 
+@pytest.mark.slow
 def test_who_is_refused_hears_why():
     with pytest.raises(LoadFailed, match="the store is closed"):
         run(Load(seconds=1), ["nowhere:1"], connect=REFUSING)

@@ -163,6 +163,7 @@ class Prometheus:
         self._log.close()
 
 
+@pytest.mark.slow
 @needs_prometheus
 def test_the_files_are_what_prometheus_takes():
     for what, path in (("config", "prometheus.yml"), ("rules", "alerts.yml")):
@@ -172,6 +173,7 @@ def test_the_files_are_what_prometheus_takes():
         assert done.returncode == 0, done.stdout + done.stderr
 
 
+@pytest.mark.slow
 @needs_prometheus
 def test_each_alert_fires_when_it_should_and_only_then(tmp_path):
     for path in (MONITORING / "alerts.yml", Path(__file__).with_name("alerts_test.yml")):
@@ -194,6 +196,7 @@ def series_of(case: str, labels: str) -> list[dict[str, str]]:
     ]
 
 
+@pytest.mark.slow
 @needs_prometheus
 @pytest.mark.parametrize(
     ("well", "ill"),
@@ -261,6 +264,7 @@ def assert_query_gives(folder: Path, query: str, values_by_series: dict[str, str
     assert done.returncode == 0, done.stdout + done.stderr
 
 
+@pytest.mark.slow
 @needs_prometheus
 @pytest.mark.parametrize(
     ("victories", "step", "marked_seconds"),
@@ -285,6 +289,7 @@ def test_an_election_is_marked_at_exactly_one_step(tmp_path, victories, step, ma
     assert_query_gives(tmp_path, f"count({marks})", series, counts)
 
 
+@pytest.mark.slow
 @needs_prometheus
 def test_the_store_shows_the_time_without_a_leader(tmp_path):
     panel = next(panel for panel in panels("store") if panel["title"] == "Time with a leader")
@@ -352,7 +357,7 @@ def ways_of(metrics: ClientMetrics) -> set[str]:
     return {reason for each in metrics._failures for reason, count in each.items() if count.value}
 
 
-@pytest.mark.exhaustive
+@pytest.mark.weekly
 @needs_prometheus
 def test_every_panel_and_alert_finds_what_it_asks_for(tmp_path, unused_port, unused_address, patient_clients):
     registry = CollectorRegistry()
@@ -535,6 +540,7 @@ def signs_of_a_failover(prometheus: Prometheus, nodes: list[str], began: float) 
     }
 
 
+@pytest.mark.slow
 @needs_prometheus
 def test_the_dashboards_show_the_change_of_leader_in_a_scenario(tmp_path, unused_port, with_metrics):
     *nodes, clients = (f"127.0.0.1:{port}" for port in with_metrics.metrics_ports)

@@ -107,6 +107,7 @@ def test_a_cluster_of_one_has_no_links_that_are_down(tmp_path):
     assert_query_gives(tmp_path, query, {f"raft_current_term{{{NODE}}}": "1x5"}, {5: 0})
 
 
+@pytest.mark.slow
 @needs_prometheus
 @pytest.mark.parametrize("job", ["kvraft", "other"])
 def test_exactly_two_alerts_fire_while_all_nodes_are_down(tmp_path: Path, job):
@@ -129,6 +130,7 @@ def test_exactly_two_alerts_fire_while_all_nodes_are_down(tmp_path: Path, job):
     assert done.returncode == 0, done.stdout + done.stderr
 
 
+@pytest.mark.slow
 @needs_prometheus
 def test_prometheus_gets_the_status_503_of_a_stuck_node_before_its_timeout(local, tmp_path, unused_port):
     node = local(1).node(0)

@@ -94,6 +94,7 @@ def test_plain_links_pass_everything_and_count_it():
     on_a_link(test)
 
 
+@pytest.mark.slow
 def test_delays_add_up_and_keep_the_order():
     async def test(proxy: Proxy, far: Far, port: str) -> None:
         connection = await dial(port)
@@ -110,6 +111,7 @@ def test_delays_add_up_and_keep_the_order():
     on_a_link(test)
 
 
+@pytest.mark.slow
 def test_a_rate_holds_for_much_data():
     async def test(proxy: Proxy, far: Far, port: str) -> None:
         connection = await dial(port)
@@ -119,6 +121,7 @@ def test_a_rate_holds_for_much_data():
     on_a_link(test)
 
 
+@pytest.mark.slow
 def test_a_black_hole_in_one_direction_holds_bytes_back_until_it_is_gone():
     async def test(proxy: Proxy, far: Far, port: str) -> None:
         connection = await dial(port)
@@ -140,6 +143,7 @@ def test_a_black_hole_in_one_direction_holds_bytes_back_until_it_is_gone():
     on_a_link(test)
 
 
+@pytest.mark.slow
 def test_what_closes_in_a_black_hole_is_not_known_on_the_other_side_before_it_is_gone():
     async def test(proxy: Proxy, far: Far, port: str) -> None:
         connection = await dial(port)
@@ -157,6 +161,7 @@ def test_what_closes_in_a_black_hole_is_not_known_on_the_other_side_before_it_is
     on_a_link(test)
 
 
+@pytest.mark.slow
 def test_a_black_hole_takes_only_so_much():
     async def test(proxy: Proxy, far: Far, port: str) -> None:
         connection = await dial(port)
@@ -198,6 +203,7 @@ def test_refused_connections_are_reset_and_old_ones_go_on():
     on_a_link(test)
 
 
+@pytest.mark.slow
 def test_half_open_ends_the_far_side_alone():
     async def test(proxy: Proxy, far: Far, port: str) -> None:
         connection = await dial(port)
@@ -241,6 +247,7 @@ def test_where_nobody_listens_the_dialer_is_reset(unused_address):
     asyncio.run(run())
 
 
+@pytest.mark.slow
 def test_a_proxy_that_was_held_up_forgets_those_who_gave_up_and_says_so():
     async def test(proxy: Proxy, far: Far, port: str) -> None:
         proxy.start(proxy.watch_itself())

@@ -21,6 +21,7 @@ from tests.harness.kvraft.conftest import ROOT
 from tests.harness.waiting import eventually
 
 
+@pytest.mark.slow
 def test_a_skewed_clock_runs_at_its_rate_and_never_goes_back():
     clock = SkewedClock()
     clock.run_at(3.0)
@@ -41,6 +42,7 @@ def test_a_skewed_clock_runs_at_its_rate_and_never_goes_back():
             clock.run_at(rate)
 
 
+@pytest.mark.slow
 def test_an_event_loop_sleeps_by_the_skewed_clock(monkeypatch):
     clock = SkewedClock()
     clock.run_at(400.0)
@@ -52,6 +54,7 @@ def test_an_event_loop_sleeps_by_the_skewed_clock(monkeypatch):
     assert 0.24 <= real() - began < 50
 
 
+@pytest.mark.slow
 def test_a_bad_disk_is_slow_or_full(tmp_path):
     disk = BadDisk()
     files = FaultyFiles(tmp_path / "disk", disk)
@@ -135,6 +138,7 @@ def test_a_node_cannot_be_killed_while_its_report_is_being_passed_on(tmp_path):
     assert could_lock == [False]
 
 
+@pytest.mark.slow
 def test_a_node_outlives_the_thread_that_started_it(tmp_path, monkeypatch, unused_address):
     monkeypatch.setenv("PYTHONPATH", str(ROOT), prepend=os.pathsep)
     nodes = Nodes(tmp_path, [unused_address()], mock.Mock(dial=[{}]), NodeProgram())

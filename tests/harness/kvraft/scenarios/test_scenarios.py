@@ -239,6 +239,7 @@ def test_a_write_is_lost_if_it_was_looked_for_and_is_gone(tmp_path, monkeypatch,
     assert (promise.kept, promise.detail) == (kept, detail)
 
 
+@pytest.mark.slow
 def test_how_far_nodes_have_caught_up_is_told_as_it_was_decided(tmp_path, monkeypatch):
     monkeypatch.setattr(driver, "SETTLE_SECONDS", 0.1)
     run = Run(SCENARIOS["leader-churn"], Options(seconds=20), tmp_path)
@@ -402,7 +403,7 @@ def test_texts_on_the_page_stay_texts(name):
     assert "alert(1)" not in "".join(Page(text).tags)
 
 
-@pytest.mark.exhaustive
+@pytest.mark.weekly
 @IN_LIGHT_AND_DARK
 def test_the_page_fits_a_phone(open_in_browser, tmp_path):
     path = tmp_path / "run.html"
@@ -469,7 +470,7 @@ def test_a_sound_cluster_holds_and_leaves_nothing_behind(tmp_path):
     assert not processes_of(tmp_path)
 
 
-@pytest.mark.exhaustive
+@pytest.mark.weekly
 @pytest.mark.parametrize(
     ("mistake", "broken"), [("forgets", {"linearizable", "no acknowledged write lost"}), ("stale", {"linearizable"})]
 )
@@ -513,7 +514,7 @@ def start_a_run(tmp_path: Path, until: str = "begins: SIGKILL") -> subprocess.Po
     return process
 
 
-@pytest.mark.exhaustive
+@pytest.mark.weekly
 def test_a_run_that_is_ended_early_gives_the_verdict_of_what_ran(tmp_path):
     process = start_a_run(tmp_path, "is over: SIGKILL")
     while "begins: SIGKILL" not in (line := process.stderr.readline()):  # operations are answered until then
@@ -527,6 +528,7 @@ def test_a_run_that_is_ended_early_gives_the_verdict_of_what_ran(tmp_path):
     assert not processes_of(tmp_path)
 
 
+@pytest.mark.slow
 @pytest.mark.skipif(sys.platform != "linux", reason="elsewhere nodes that are stopped stay")
 def test_a_run_that_is_killed_leaves_nothing_behind_either(tmp_path):
     process = start_a_run(tmp_path)
@@ -537,7 +539,7 @@ def test_a_run_that_is_killed_leaves_nothing_behind_either(tmp_path):
     eventually(lambda: not any(tmp_path.iterdir()), 20)
 
 
-@pytest.mark.exhaustive
+@pytest.mark.weekly
 def test_nodes_in_every_kind_of_trouble_come_back(tmp_path, monkeypatch):
     """A plan with every fault once, one soon after the other."""
     plan = [
@@ -631,6 +633,7 @@ def test_no_node_is_taken_away_while_another_is_not_back(tmp_path):
     run.nodes.close()
 
 
+@pytest.mark.slow
 def test_the_load_of_a_run_that_is_ended_early_ends_there_and_not_when_all_is_undone(tmp_path, monkeypatch):
     def load(*arguments: Any, on_second: Any, stop: threading.Event, **others: Any) -> None:
         on_second(a_second())
@@ -640,6 +643,7 @@ def test_the_load_of_a_run_that_is_ended_early_ends_there_and_not_when_all_is_un
     assert run.progress.happened[0].ended - run._until >= 1.0
 
 
+@pytest.mark.slow
 def test_there_are_faults_however_long_it_takes_to_make_the_keys(tmp_path, monkeypatch):
     def load(*arguments: Any, on_second: Any, stop: threading.Event, **others: Any) -> None:
         time.sleep(0.3)
@@ -650,6 +654,7 @@ def test_there_are_faults_however_long_it_takes_to_make_the_keys(tmp_path, monke
     assert drive(tmp_path, monkeypatch, load).progress.happened
 
 
+@pytest.mark.slow
 def test_a_load_that_fails_while_it_is_stopped_has_no_verdict(tmp_path, monkeypatch):
     """Operations that it did not record may have been done, so the history is incomplete."""
 

@@ -40,6 +40,7 @@ def test_what_is_restored_outlives_the_leader_and_is_backed_up_as_it_was(local, 
         assert len(next(client.watch_batches("", prefix=True))) > 1000
 
 
+@pytest.mark.slow
 def test_a_backup_holds_nothing_that_is_written_while_it_is_sent(local, file, monkeypatch):
     def take_and_write(view, found, take=View.take):
         entries = take(view, found)
@@ -54,6 +55,7 @@ def test_a_backup_holds_nothing_that_is_written_while_it_is_sent(local, file, mo
     assert list(read_backup(file)) == KEYS
 
 
+@pytest.mark.slow
 def test_nobody_sees_an_interrupted_restore_and_the_next_one_begins_anew(local, file):
     cluster = local(1)
     left = pb.RestoreRequest(attempt="b", part=pb.Part(keys=["left"], values=["over"], versions=[1]))
@@ -68,6 +70,7 @@ def test_nobody_sees_an_interrupted_restore_and_the_next_one_begins_anew(local, 
         assert [client.get(key)[1] for key in ("left", "key 1")] == [0, 2]
 
 
+@pytest.mark.slow
 def test_a_value_that_is_too_long_refuses_the_first_part_already(local, file):
     with writing_backup(file) as add:
         add([*KEYS, ("last", "x" * 101, 1)])
@@ -77,6 +80,7 @@ def test_a_value_that_is_too_long_refuses_the_first_part_already(local, file):
     assert not len(cluster.node(0).store)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("harm", "told"),
     [
@@ -102,6 +106,7 @@ def test_a_backup_that_has_been_through_windows_is_the_same(file):
     assert list(read_backup(file)) == KEYS
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "keys",
     [[], KEYS[:-1], [*KEYS[:-1], (*KEYS[-1][:2], 1)], [*KEYS[:-1], (KEYS[-1][0], "other", KEYS[-1][2])]],

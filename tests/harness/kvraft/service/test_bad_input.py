@@ -36,6 +36,7 @@ def serve(number: int, peers: list[str], data: Path) -> subprocess.CompletedProc
     return kvraft_process("serve", "--id", str(number), "--peers", ",".join(peers), "--data", str(data), *timing)
 
 
+@pytest.mark.slow
 def test_a_port_that_is_taken(tmp_path, unused_address):
     with socket.create_server(("127.0.0.1", 0)) as taken:
         port = taken.getsockname()[1]
@@ -122,6 +123,7 @@ def test_the_name_of_a_new_directory_is_durable(tmp_path, monkeypatch):
     assert {tmp_path.stat().st_ino, (tmp_path / "new").stat().st_ino} <= synced
 
 
+@pytest.mark.slow
 def test_a_damaged_log_stops_its_node_and_no_other(local):
     cluster = local()
     with cluster.client() as client:
@@ -150,6 +152,7 @@ def test_a_file_of_a_node_that_is_nested_too_deeply_is_refused(tmp_path, name, r
         read(tmp_path)
 
 
+@pytest.mark.slow
 def test_a_peer_that_belongs_elsewhere_is_refused(local, caplog):
     cluster = local()
     with cluster.client() as client:
@@ -167,6 +170,7 @@ def test_a_peer_that_belongs_elsewhere_is_refused(local, caplog):
         assert len(cluster.node(moved).store) == 0
 
 
+@pytest.mark.slow
 def test_a_jumping_clock(local, monkeypatch):
     cluster = local(timing=Timing(heartbeat=0.05, election=(1.0, 2.0)))
     with cluster.client() as client:
@@ -193,6 +197,7 @@ def small_disk(tmp_path):
     subprocess.run(["umount", "-l", str(disk)], check=True)
 
 
+@pytest.mark.slow
 def test_a_full_disk_stops_its_node_and_loses_nothing(local, small_disk):
     victim = 1
     cluster = local(places={victim: small_disk / "data"})
@@ -210,6 +215,7 @@ def test_a_full_disk_stops_its_node_and_loses_nothing(local, small_disk):
             assert client.get(f"large-{number}")[1] == 1
 
 
+@pytest.mark.slow
 def test_a_disk_that_fills_up_stops_its_node_until_there_is_room(local):
     cluster = local()
     victim = cluster.followers()[0]
@@ -234,6 +240,7 @@ def test_a_disk_that_fills_up_stops_its_node_until_there_is_room(local):
         eventually(lambda: cluster.node(victim).store.get(GetArgs("a")).version == 14)
 
 
+@pytest.mark.slow
 def test_a_node_whose_directory_is_an_older_copy_is_named_and_not_asked_for_ever(local, caplog):
     cluster = local()
     with cluster.client() as client:
@@ -259,6 +266,7 @@ def test_a_node_whose_directory_is_an_older_copy_is_named_and_not_asked_for_ever
         assert sent.count(victim) < 20 + (time.monotonic() - began) / PATIENT.heartbeat, "heartbeats only"
 
 
+@pytest.mark.slow
 def test_a_peer_that_answers_garbage_is_asked_again(local, monkeypatch, caplog):
     cluster = local()
     with cluster.client() as client:
@@ -279,6 +287,7 @@ def test_a_peer_that_answers_garbage_is_asked_again(local, monkeypatch, caplog):
         assert f"node {peer} sent a reply that this node does not understand" in caplog.messages
 
 
+@pytest.mark.slow
 def test_tokens(local, tmp_path):
     cluster = local(token="s3cret")
     with cluster.client(token="s3cret") as client:
@@ -302,6 +311,7 @@ def test_tokens(local, tmp_path):
         read_token(tmp_path / "nowhere")
 
 
+@pytest.mark.slow
 def test_idle_half_open_and_garbled_connections(local):
     cluster = local(limits=Limits(connections=150, streams=5))
     with cluster.client() as client:
@@ -334,7 +344,7 @@ def test_idle_half_open_and_garbled_connections(local):
         assert client.put("a", "last", 30) is Err.OK
 
 
-@pytest.mark.exhaustive
+@pytest.mark.weekly
 def test_ten_thousand_idle_connections(processes):
     """As many connections as this system lets one process open. Half of them send the beginning of a request."""
     soft, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
@@ -378,6 +388,7 @@ def _is_closed(connection: socket.socket) -> bool:
     return True
 
 
+@pytest.mark.slow
 def test_more_clients_than_streams(local):
     cluster = local(limits=Limits(streams=3))
     clients = [cluster.client() for _ in range(3)]
@@ -398,6 +409,7 @@ def test_more_clients_than_streams(local):
             client.close()
 
 
+@pytest.mark.slow
 def test_more_watches_than_a_node_takes_leave_its_clients_alone(local):
     cluster = local(1, limits=Limits(streams=2))
 
@@ -416,6 +428,7 @@ def test_more_watches_than_a_node_takes_leave_its_clients_alone(local):
     on_loop(watch_thrice())
 
 
+@pytest.mark.slow
 def test_more_operations_than_a_node_takes(local):
     cluster = local(limits=Limits(operations=10))
     with cluster.client() as client:
@@ -425,6 +438,7 @@ def test_more_operations_than_a_node_takes(local):
         assert {client.get(f"key-{number}")[1] for number in range(100)} == {1}
 
 
+@pytest.mark.slow
 def test_a_stranger_on_the_nodes_service_is_refused(local):
     import asyncio
 
@@ -470,6 +484,7 @@ def test_a_stranger_on_the_nodes_service_is_refused(local):
         assert client.put("a", "1", 0) is Err.OK
 
 
+@pytest.mark.slow
 def test_what_is_no_text_or_no_version_is_refused_at_once(local):
     with local().client() as client:
         for key, value, version in (("a", "\ud800", 0), ("\ud800", "1", 0), (7, "1", 0), ("a", b"1", 0)):

@@ -54,6 +54,7 @@ def stalled(cluster, kind, count):
     eventually(lambda: not budget.accounts and not any(budget.held().values()))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("kind", CALLS)
 def test_stalled_readers_stay_within_the_budget_and_block_no_small_client(cluster, kind, monkeypatch):
     monkeypatch.setattr("kvraft.service.node.budget.STALL_SECONDS", 1000)
@@ -68,6 +69,7 @@ def test_stalled_readers_stay_within_the_budget_and_block_no_small_client(cluste
         tracemalloc.stop()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("kind", CALLS)
 def test_a_stalled_reader_is_disconnected_when_another_needs_its_room(cluster, kind, monkeypatch):
     monkeypatch.setattr("kvraft.service.node.budget.STALL_SECONDS", 0.1)
@@ -77,6 +79,7 @@ def test_a_stalled_reader_is_disconnected_when_another_needs_its_room(cluster, k
         assert on_loop(call.code()) is grpc.StatusCode.UNAVAILABLE
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("reads", ["index", "lease", "log"])
 def test_many_times_the_budget_passes_through_one_client(cluster, reads):
     values = {"a": VALUE, "wide": "\U0001f600" * 50_000, "short": "v", "missing": ""}
@@ -87,6 +90,7 @@ def test_many_times_the_budget_passes_through_one_client(cluster, reads):
         assert [get.result()[0] for get in gets] == list(values.values()) * 30
 
 
+@pytest.mark.slow
 def test_puts_beyond_the_budget_are_answered_busy_and_not_done(cluster):
     async def put_at_once():
         answers = [asyncio.Future() for _ in range(30)]
@@ -101,6 +105,7 @@ def test_puts_beyond_the_budget_are_answered_busy_and_not_done(cluster):
     assert len(cluster.node(0).store) == 1 + 5
 
 
+@pytest.mark.slow
 def test_watchers_share_values_and_only_those_that_are_behind_are_dropped(cluster, monkeypatch):
     monkeypatch.setattr("kvraft.service.node.budget.STALL_SECONDS", 1000)
     budget = cluster.node(0).intake.budget
@@ -120,6 +125,7 @@ def test_a_budget_that_is_too_small_for_a_value_is_refused(tmp_path, unused_addr
     assert "(--max-waiting) must be at least 16842752" in done.stderr
 
 
+@pytest.mark.slow
 def test_a_pause_of_the_event_loop_is_measured_also_without_a_port_for_metrics(local):
     async def block():
         time.sleep(0.2)
@@ -129,6 +135,7 @@ def test_a_pause_of_the_event_loop_is_measured_also_without_a_port_for_metrics(l
     eventually(lambda: cluster.running[0][1].pauses.longest >= 0.17, 10)
 
 
+@pytest.mark.slow
 def test_snapshots_to_several_peers_stay_within_a_small_budget(local):
     limits = Limits(key_bytes=100, value_bytes=50_000, waiting_bytes=1 << 20)
     cluster = local(5, limits=limits, snapshot_bytes=100_000)

@@ -56,6 +56,7 @@ def is_logged(caplog, text):
 # ------------------------------------------------------------------ damage
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("harm", [flip, Path.unlink], ids=["a bit", "gone"])
 def test_a_damaged_snapshot_is_written_anew_and_reaches_nobody(local, caplog, harm):
     cluster = alone(local)
@@ -69,6 +70,7 @@ def test_a_damaged_snapshot_is_written_anew_and_reaches_nobody(local, caplog, ha
     cluster.start(0)
 
 
+@pytest.mark.slow
 def test_a_snapshot_is_repaired_although_nothing_was_applied_since_and_a_second_failure_stops_the_node(
     local, monkeypatch
 ):
@@ -128,6 +130,7 @@ def test_a_snapshot_that_is_damaged_on_its_way_is_not_installed(local):
 # ------------------------------------------------------------------ parts
 
 
+@pytest.mark.slow
 def test_a_directory_that_lacks_any_of_its_files_is_refused_or_has_everything(local):
     cluster = alone(local)
     cluster.stop(0)
@@ -150,6 +153,7 @@ def test_a_directory_that_lacks_any_of_its_files_is_refused_or_has_everything(lo
             assert contents(data) == before, missing
 
 
+@pytest.mark.slow
 def test_a_log_that_is_cut_short_older_or_another_nodes_is_refused(local):
     cluster, other = alone(local), alone(local)
     log = cluster.folder / "0" / "raft" / "log"
@@ -184,6 +188,7 @@ def test_a_first_start_that_was_interrupted_goes_on(local):
     assert {path.name for path in (cluster.folder / "0").iterdir()} == {"identity.json", "seen.json", "raft"}
 
 
+@pytest.mark.slow
 def test_a_founder_with_an_empty_directory_is_not_asked_for_its_vote_and_stops(local, caplog):
     cluster = local(2)
     eventually(lambda: cluster.node(0).transport.is_connected(1))
@@ -203,6 +208,7 @@ def test_a_founder_with_an_empty_directory_is_not_asked_for_its_vote_and_stops(l
 # ------------------------------------------------------------------ copies
 
 
+@pytest.mark.slow
 def test_copies_neither_call_the_original_nor_name_it_unless_they_are_told_where_to_call(local, caplog):
     cluster = alone(local)
     with cluster.client(timeout=60) as client:
@@ -228,6 +234,7 @@ def test_copies_neither_call_the_original_nor_name_it_unless_they_are_told_where
         assert client.get("tail")[0] == "in the log"
 
 
+@pytest.mark.slow
 def test_a_copy_that_calls_the_original_is_refused_also_if_it_came_first(local, caplog):
     cluster, copy = local(2), local(0)
     cluster.stop(1, graceful=False)
@@ -241,6 +248,7 @@ def test_a_copy_that_calls_the_original_is_refused_also_if_it_came_first(local, 
     eventually(lambda: cluster.node(1).transport.is_connected(0))
 
 
+@pytest.mark.slow
 def test_a_not_found_of_another_program_removes_no_node(local, monkeypatch, caplog):
     monkeypatch.setattr(Admission, "_peer", lambda *_: (grpc.StatusCode.NOT_FOUND, "no such route"))
     monkeypatch.setattr("kvraft.service.net.outages.LASTING_SECONDS", 0)
@@ -252,6 +260,7 @@ def test_a_not_found_of_another_program_removes_no_node(local, monkeypatch, capl
 # ------------------------------------------------------------------ the last survivor
 
 
+@pytest.mark.slow
 def test_a_stopped_nodes_directory_is_backed_up_and_left_as_it_is(local, tmp_path):
     cluster = alone(local)
     data, file = cluster.folder / "0", tmp_path / "saved"
@@ -269,6 +278,7 @@ def test_a_stopped_nodes_directory_is_backed_up_and_left_as_it_is(local, tmp_pat
     assert next(read_backup(file))[1] == "AMOUNT-1000"
 
 
+@pytest.mark.slow
 def test_a_restore_in_a_stopped_nodes_log_is_backed_up_only_if_it_is_whole(local, tmp_path):
     cluster = local(1)
     command = "backup", str(tmp_path / "saved"), "--data", str(cluster.folder / "0")

@@ -25,6 +25,7 @@ from tests.harness.kvraft.service.certificates import make_authority, make_certi
 from tests.harness.waiting import eventually
 
 
+@pytest.mark.slow
 def test_a_proxy_in_the_environment_is_not_used_on_this_machine_and_named_elsewhere(local, monkeypatch):
     with node_ports(1) as (port,):
         for name in ("no_proxy", "no_grpc_proxy", "grpc_proxy", "https_proxy"):
@@ -36,7 +37,7 @@ def test_a_proxy_in_the_environment_is_not_used_on_this_machine_and_named_elsewh
             client.status("a.invalid:7000")
 
 
-@pytest.mark.exhaustive
+@pytest.mark.weekly
 def test_watches_and_peers_leave_a_node_that_hangs(processes):
     cluster = processes()
     with Client(cluster.peers, timeout=60) as watcher, Client(cluster.peers[1:], timeout=60) as client:
@@ -53,6 +54,7 @@ def test_watches_and_peers_leave_a_node_that_hangs(processes):
         watch.close()
 
 
+@pytest.mark.slow
 def test_a_node_logs_once_that_it_refuses_a_peer(local, caplog):
     class Refusals(Listener):
         count = 0
@@ -67,6 +69,7 @@ def test_a_node_logs_once_that_it_refuses_a_peer(local, caplog):
     assert caplog.text.count("refused a peer") == 1
 
 
+@pytest.mark.slow
 def test_values_of_all_kinds_get_through_the_command_line(local):
     cluster = local(1)
 
@@ -96,6 +99,7 @@ def test_an_address_is_told_what_is_wrong_with_it(text, told):
         parse_peers(text)
 
 
+@pytest.mark.slow
 def test_mistakes_with_tls_name_the_option_that_helps(local, tmp_path):
     authority, other = make_authority(tmp_path), make_authority(tmp_path, "other")
     certificate, key = make_certificate(authority, "node")
@@ -122,12 +126,13 @@ async def crowd(count, nodes, timeout):
     return results
 
 
-@pytest.mark.exhaustive
+@pytest.mark.weekly
 def test_a_thousand_clients_that_connect_at_once_are_answered(processes):
     _allow_many_connections()
     assert set(background_loop().later(crowd(1000, processes().peers, 90)).result()) == {("", 0, Err.NO_KEY)}
 
 
+@pytest.mark.slow
 def test_who_comes_over_the_limit_is_refused_and_does_not_wait_for_the_timeout(local):
     cluster = local(1, limits=Limits(streams=1))
     with cluster.client() as first, cluster.client(timeout=1000) as late:
@@ -140,6 +145,7 @@ def test_who_comes_over_the_limit_is_refused_and_does_not_wait_for_the_timeout(l
         watch.close()
 
 
+@pytest.mark.slow
 def test_a_watcher_that_leaves_makes_no_traceback(local, caplog):
     cluster = local(1)
     with cluster.client() as client:
@@ -152,6 +158,7 @@ def test_a_watcher_that_leaves_makes_no_traceback(local, caplog):
     assert "Traceback" not in caplog.text
 
 
+@pytest.mark.slow
 def test_a_crowd_of_clients_tries_a_dead_node_for_all(monkeypatch):
     opened, connect = [], Connections.open
     monkeypatch.setattr(Connections, "open", lambda self, node: opened.append(node) or connect(self, node))
@@ -160,6 +167,7 @@ def test_a_crowd_of_clients_tries_a_dead_node_for_all(monkeypatch):
     assert 0 < len(opened) < 250
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("command", ["cluster", "bench"])
 def test_sigkill_leaves_no_process_and_no_folder(tmp_path, command):
     arguments = [sys.executable, "-m", "kvraft", command, "--nodes", "1", "--seconds", "100"]

@@ -20,6 +20,7 @@ from tests.harness.waiting import eventually
 GENERATE = ("-m", "grpc_tools.protoc", "-I.", "kvraft/service/kvraft.proto")
 
 
+@pytest.mark.slow
 def test_the_generated_code_is_of_the_proto(tmp_path):
     generated = (f"--python_out={tmp_path}", f"--grpc_python_out={tmp_path}", f"--descriptor_set_out={tmp_path}/set")
     subprocess.run([sys.executable, *GENERATE, *generated], cwd=ROOT, check=True)
@@ -29,7 +30,7 @@ def test_the_generated_code_is_of_the_proto(tmp_path):
             field.ClearField("json_name")  # the compiler adds it to only one of the two
     here = descriptor_pb2.FileDescriptorProto()
     pb.DESCRIPTOR.CopyToProto(here)
-    advice = "make proto"
+    advice = "run: python -m grpc_tools.protoc -I. --python_out=. --grpc_python_out=. kvraft/service/kvraft.proto"
     assert here == fresh, advice
     services = ("def Exchange(", "def TransferLeadership(", "def Pipeline(")
     stubs = (ROOT / "kvraft/service/kvraft_pb2_grpc.py").read_text()
@@ -43,6 +44,7 @@ def test_every_err_of_the_lab_is_on_the_wire_but_the_clerks_own_and_those_of_sha
     assert {err.name for err in Err} - set(pb.Err.keys()) == {"MAYBE", "WRONG_GROUP", "OLD"}
 
 
+@pytest.mark.slow
 def test_health_and_reflection(local):
     cluster = local(token="s3cret")  # health checks and reflection need no token
     leader = cluster.leader()
@@ -66,6 +68,7 @@ def test_health_and_reflection(local):
     assert {"kvraft.KV", "kvraft.Raft", "grpc.health.v1.Health"} <= services
 
 
+@pytest.mark.slow
 def test_a_node_without_a_leader_is_alive_and_does_not_serve(local):
     cluster = local()
     last = cluster.followers()[0]
@@ -84,6 +87,7 @@ def test_a_node_without_a_leader_is_alive_and_does_not_serve(local):
     eventually(lambda: on_loop(ask()) == [state.SERVING, state.NOT_SERVING])
 
 
+@pytest.mark.slow
 def test_unary_calls_from_any_language(local):
     cluster = local()
     leader = cluster.leader()

@@ -47,6 +47,7 @@ async def break_streams_to(cluster, number: int) -> None:
         node.transport.reset(number)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("fault", FAULTS)
 def test_watches_leave_a_node_that_is_not_up_to_date(local, monkeypatch, fault):
     cluster = local()
@@ -72,6 +73,7 @@ def test_watches_leave_a_node_that_is_not_up_to_date(local, monkeypatch, fault):
         watch.close()
 
 
+@pytest.mark.slow
 def test_a_watch_without_a_majority_says_so_and_says_when_it_goes_on(local, caplog):
     cluster = local(2)
     with cluster.client() as client, concurrent.futures.ThreadPoolExecutor() as pool:
@@ -90,6 +92,7 @@ def test_a_watch_without_a_majority_says_so_and_says_when_it_goes_on(local, capl
         watch.close()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("versions", [1, 2], ids=["an older version", "the same version"])
 def test_a_watch_follows_a_store_that_has_replaced_its_own(local, tmp_path, caplog, versions):
     cluster = local(1, timing=Timing(heartbeat=0.02, election=(0.05, 0.1)))
@@ -107,6 +110,7 @@ def test_a_watch_follows_a_store_that_has_replaced_its_own(local, tmp_path, capl
         watch.close()
 
 
+@pytest.mark.slow
 def test_half_of_a_backup_is_told_by_status_health_and_watches(local):
     cluster = local(1, timing=Timing(heartbeat=0.02, election=(0.05, 0.1)))
     (address,) = cluster.peers
@@ -147,6 +151,7 @@ def test_a_follower_serves_once_it_has_applied_what_a_leader_of_this_term_has_co
     assert serves(5.1, 95, 90)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("error", "code"), [(None, 0), (OSError("no space left"), 1), (UsageError("wrong --data"), 2)])
 def test_a_node_is_not_serving_before_it_drains(tmp_path, unused_address, monkeypatch, error, code):
     settings = Settings(0, [unused_address()], tmp_path / "data")

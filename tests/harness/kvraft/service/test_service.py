@@ -28,6 +28,8 @@ from raft.messages import InstallSnapshotArgs
 from tests.harness.kvraft.conftest import PATIENT, on_loop
 from tests.harness.waiting import eventually
 
+pytestmark = pytest.mark.slow
+
 
 def test_puts_and_gets_have_the_labs_semantics(local):
     with local().client() as client:

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import pytest
+
 from kvraft.rpc import Err
 from kvraft.scenarios.network import Network
 from kvraft.service.consensus.timing import Timing
@@ -10,6 +12,7 @@ VALUE = "x" * 40_000
 BYTES_A_SECOND = 50_000.0
 
 
+@pytest.mark.slow
 def test_a_put_whose_entry_takes_longer_than_anybody_waits_is_done(local):
     """Longer than the first stream to a silent peer is kept, and longer than a client waits for its first attempt."""
     cluster = local(timing=Timing(election=(1.5, 3.0), silence=0.4))

@@ -18,6 +18,7 @@ def authority(tmp_path_factory):
     return make_authority(tmp_path_factory.mktemp("certificates"))
 
 
+@pytest.mark.slow
 def test_mutual_tls_and_a_port_for_clients_without_certificates(local, authority, unused_address):
     node, own = make_certificate(authority, "node"), make_certificate(authority, "client")
     cluster = local(1, tls=Tls(*node, authority), client_listen=unused_address())
@@ -29,6 +30,7 @@ def test_mutual_tls_and_a_port_for_clients_without_certificates(local, authority
         assert client.get("a") == ("1", 1, Err.OK)
 
 
+@pytest.mark.slow
 def test_nodes_reach_each_other_and_strangers_reach_none(local, authority):
     cluster = local(tls=Tls(*make_certificate(authority, "node"), authority))
     certificate, key = make_certificate(authority, "client")

@@ -51,6 +51,7 @@ WRONG = {
 }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("wrong", "peer", "reason"), WRONG.values(), ids=WRONG)
 def test_a_lasting_failure_is_logged_once_with_its_reason(local, tls, caplog, monkeypatch, wrong, peer, reason):
     monkeypatch.setattr("kvraft.service.net.outages.LASTING_SECONDS", LASTING_SECONDS)
@@ -67,6 +68,7 @@ def test_a_lasting_failure_is_logged_once_with_its_reason(local, tls, caplog, mo
     assert len(warnings()) == 1
 
 
+@pytest.mark.slow
 def test_a_peer_that_hangs_is_logged_and_so_is_its_return(local, caplog, monkeypatch):
     monkeypatch.setattr("kvraft.service.net.outages.LASTING_SECONDS", LASTING_SECONDS)
     cluster = local(2)
@@ -78,6 +80,7 @@ def test_a_peer_that_hangs_is_logged_and_so_is_its_return(local, caplog, monkeyp
     assert caplog.text.count("node 1 is reached again") == 1
 
 
+@pytest.mark.slow
 def test_a_prompt_restart_is_not_logged(local, caplog, monkeypatch):
     monkeypatch.setattr("kvraft.service.net.outages.LASTING_SECONDS", 60)
     monkeypatch.setattr("kvraft.service.net.links.STABLE_SECONDS", 0)
@@ -89,6 +92,7 @@ def test_a_prompt_restart_is_not_logged(local, caplog, monkeypatch):
     assert "reach" not in caplog.text
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("wrong", "message"),
     [
@@ -106,6 +110,7 @@ def test_a_setting_that_can_never_work_is_refused_at_the_start(tmp_path, tls, wr
         Links(Settings(0, ["a:1", "b:1"], tmp_path, **wrong(tls)))
 
 
+@pytest.mark.slow
 def test_certificates_that_work_are_not_refused(tmp_path, tls):
     for_servers = tls("server", uses="serverAuth")
     Links(Settings(0, ["a:1"], tmp_path, tls=for_servers))  # it calls nobody
@@ -129,6 +134,7 @@ def test_only_a_port_that_a_program_listens_on_is_a_wrong_setting(monkeypatch):
     assert type(error) is NotYet
 
 
+@pytest.mark.slow
 def test_the_exit_code_says_whether_a_restart_can_help(local, tmp_path):
     cluster = local(1, token="secret")
     (tmp_path / "file").touch()
@@ -145,6 +151,7 @@ def test_the_exit_code_says_whether_a_restart_can_help(local, tmp_path):
         assert (done.returncode, message in done.stderr) == (code, True), done.stderr
 
 
+@pytest.mark.slow
 def test_clients_at_their_limit_do_not_lock_out_a_restarted_node(local):
     cluster = local(0, limits=Limits(connections=4))
     cluster.peers, ports = ([cluster.spare_address() for _ in range(2)] for _ in range(2))

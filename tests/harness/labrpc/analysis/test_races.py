@@ -164,6 +164,7 @@ NO_RACES = [
 ]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("is_swapped", [False, True])
 def test_every_kind_of_access_is_seen(acted, is_swapped):
     cases = [
@@ -175,6 +176,7 @@ def test_every_kind_of_access_is_seen(acted, is_swapped):
     assert racing(acted, cases + NO_RACES) == cases
 
 
+@pytest.mark.slow
 def test_a_method_counts_as_a_write_if_it_changes_a_real_container(acted):
     cases, changing = [], []
     for literal in ("[2, 1]", "{1: 1, 2: 2}", "{1, 2}", "collections.deque([2, 1])", "collections.Counter([1, 2])"):
@@ -221,12 +223,14 @@ ORDERS = [  # the object; what follows the write; what precedes the read
 ]
 
 
+@pytest.mark.slow
 def test_each_synchronization_orders_what_precedes_it_and_nothing_else(acted):
     ordered = [(f"self.x = 7\n{release}", f"{acquire}\nself.x", setup) for setup, release, acquire in ORDERS]
     too_early = [(f"self.x = 7\n{release}", f"self.x\n{acquire}", setup) for setup, release, acquire in ORDERS]
     assert racing(acted, ordered + too_early) == too_early
 
 
+@pytest.mark.slow
 def test_generated_programs_race_exactly_if_a_graph_of_their_events_says_so(acted):
     """Each step has its own instant, so the program determines the order of events."""
     draw, source, expected = random.Random(1), "", set()
@@ -253,6 +257,7 @@ def test_generated_programs_race_exactly_if_a_graph_of_their_events_says_so(acte
     assert {int(race.first.function.split("_")[1]) for race in run.races} == expected
 
 
+@pytest.mark.slow
 def test_clocks_know_what_sets_know_and_add_only_what_is_older_than_their_window():
     draw, clocks, ended = random.Random(1), Clocks(window=16), []
     threads, channels = [ThreadClock() for _ in range(6)], [Clock() for _ in range(6)]
@@ -279,6 +284,7 @@ ONE_MISSING_LOCK = two_threads(
 )
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("servers", ["threads", "processes"][: 1 + CAN_FORK])
 def test_one_missing_lock_gives_one_report(acted, servers):
     (race,) = acted(ONE_MISSING_LOCK, servers=servers)[0].races
@@ -316,6 +322,7 @@ return seen, deepest(), self.x, list(self.dict.values())
 """
 
 
+@pytest.mark.slow
 def test_the_detector_changes_neither_results_nor_the_journal(acted):
     (plain, expected), (observed, result) = (acted(ONE_MISSING_LOCK + SUBTLE, races) for races in ("off", "note"))
     assert (len(observed.races), len(plain.races)) == (1, 0)

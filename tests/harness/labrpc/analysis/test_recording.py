@@ -118,6 +118,7 @@ def test_a_recording_that_begins_late_has_the_older_fields_too(changes):
     assert found[-1] == ("Server.number", "3", "", "self.number = 3")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("test", ["test_snapshot_storm", "test_word_count"])
 def test_the_run_stays_the_same_and_its_events_have_lines(test):
     with (

@@ -2,7 +2,11 @@
 
 import subprocess
 
+import pytest
+
 from labrpc.base.child_processes import start_python
+
+pytestmark = pytest.mark.slow
 
 CHAIN = """
 import sys, threading

@@ -103,6 +103,7 @@ def path_options() -> dict[str, Any]:
     return found
 
 
+@pytest.mark.slow
 def test_each_path_is_declared_as_an_output_or_known_to_be_none():
     """Give a new option that writes one file `parser=output_path`. List any other path above."""
     undeclared = {name for name, info in path_options().items() if info.parser is not output_path}
@@ -111,6 +112,7 @@ def test_each_path_is_declared_as_an_output_or_known_to_be_none():
     } == NOT_MADE | NO_STREAMS | PARSED_LATER
 
 
+@pytest.mark.slow
 def test_each_output_says_so_in_its_help_and_has_a_test():
     options = path_options()
     outputs = {name for name, info in options.items() if info.parser is output_path} | PARSED_LATER
@@ -152,7 +154,7 @@ OUTPUTS: dict[str, tuple[str, Callable[[bytes], bool] | None]] = {
 """For each option a command, and a check of its output. With None, a second run writes the same bytes to a file."""
 
 
-@pytest.mark.exhaustive(but=["tester check-history*", "tester gradebook --feedback"])
+@pytest.mark.slow
 @pytest.mark.parametrize("option", OUTPUTS)
 def test_a_dash_gets_the_file_alone(option, grades):
     line, is_right = OUTPUTS[option]
@@ -175,6 +177,7 @@ def test_text_is_written_in_utf_8_whatever_standard_output_uses(monkeypatch):
     assert sys.stdout.buffer.getvalue() == b"Zo\xc3\xab\n"
 
 
+@pytest.mark.slow
 def test_a_backup_goes_to_a_pipe_from_a_cluster_and_from_a_stopped_node(tmp_path):
     cluster = LocalCluster(tmp_path / "nodes", 1)
     try:
@@ -190,6 +193,7 @@ def test_a_backup_goes_to_a_pipe_from_a_cluster_and_from_a_stopped_node(tmp_path
     assert "keys saved in standard output: 1" in running.stderr
 
 
+@pytest.mark.slow
 def test_a_file_called_dash_is_neither_changed_nor_backed_up(grades):
     Path("secret").unlink()  # or the command would write the files that protect it
     Path("-").write_text("mine")
@@ -198,6 +202,7 @@ def test_a_file_called_dash_is_neither_changed_nor_backed_up(grades):
     assert (Path("-").read_text(), {*Path().iterdir()}) == ("mine", before)
 
 
+@pytest.mark.slow
 def test_a_dash_in_course_toml_names_a_file(grades):
     Path("course.toml").write_text('[instructor]\nupload = "-"\n')
     done = CliRunner().invoke(app, GRADEBOOK.split()[1:])
@@ -205,6 +210,7 @@ def test_a_dash_in_course_toml_names_a_file(grades):
     assert "Zoë" in Path("-").read_text(encoding="utf-8")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("line", "code"), [(f"{CHECK_HISTORY} --html -", 0), (f"{GRADEBOOK} --out -", 2)])
 def test_a_closed_pipe_is_an_error_only_if_a_part_of_the_file_is_useless(line, code, grades):
     reading, writing = os.pipe()
@@ -242,7 +248,7 @@ def test_two_outputs_cannot_share_standard_output(line):
     assert "would both write to standard output" in refusal(line)
 
 
-@pytest.mark.exhaustive(but=["tester check *"])
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "line",
     [f"{CHECK} --hand-in -", f"{GRADEBOOK} --out upload.csv --feedback -", f"{GRADESCOPE} --out -", "kvraft backup -"],

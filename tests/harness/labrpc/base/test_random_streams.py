@@ -42,6 +42,7 @@ def test_blocks_of_decisions_equal_split_mix_one_by_one(key: int) -> None:
             assert stream.at(other, 2**64) == split_mix(key + other * 0x9E3779B97F4A7C15)
 
 
+@pytest.mark.slow
 @given(seeds, names, st.lists(st.tuples(numbers, bounds), max_size=20), st.randoms(use_true_random=False))
 def test_a_decision_does_not_depend_on_what_was_asked_before(
     seed: int, name: str, asked: list[tuple[int, int]], shuffler: random.Random
@@ -55,6 +56,7 @@ def test_a_decision_does_not_depend_on_what_was_asked_before(
         assert other.at(*question) == answers[question]
 
 
+@pytest.mark.slow
 @given(seeds, names, st.lists(bounds, max_size=20))
 def test_drawing_takes_the_decisions_in_order(seed: int, name: str, asked: list[int]) -> None:
     stream = Streams(seed).stream(name)
@@ -86,6 +88,7 @@ def test_a_stream_asked_for_twice_starts_again_at_decision_0() -> None:
 # ------------------------------------------------------------------ overrides
 
 
+@pytest.mark.slow
 @given(seeds, names, numbers, numbers, bounds, st.integers(-(2**70), 2**70))
 def test_overriding_one_decision_moves_no_other(
     seed: int, name: str, n: int, other: int, bound: int, value: int
@@ -126,6 +129,7 @@ def test_a_host_that_is_given_its_key_path_and_overrides_decides_alike() -> None
 # ------------------------------------------------------------------ weather and events
 
 
+@pytest.mark.slow
 @given(seeds, names, st.lists(st.tuples(numbers, bounds), max_size=20))
 def test_weather_draws_what_a_stream_of_its_name_draws_recorded_or_not(
     seed: int, name: str, asked: list[tuple[int, int]]
@@ -182,6 +186,7 @@ def test_a_subtree_knows_its_own_overrides() -> None:
 # ------------------------------------------------------------------ range and spread
 
 
+@pytest.mark.slow
 @given(seeds, names, numbers, bounds)
 def test_a_decision_is_in_its_range(seed: int, name: str, n: int, bound: int) -> None:
     assert 0 <= Streams(seed).stream(name).at(n, bound) < bound

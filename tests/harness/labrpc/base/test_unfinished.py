@@ -3,11 +3,14 @@
 import gc
 import weakref
 
+import pytest
+
 from labrpc.base.unfinished import UNFINISHED
 from tester.clusters.raft_cluster import RaftCluster
 from tester.clusters.run import Run
 
 
+@pytest.mark.slow
 def test_a_run_that_nobody_holds_stays_until_it_is_closed():
     before = set(UNFINISHED)
     cluster = RaftCluster(Run(1), 3)

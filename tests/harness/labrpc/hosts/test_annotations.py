@@ -80,6 +80,7 @@ def intervals(cluster: Any) -> list[tuple[str, str, float, float, str]]:
     ]
 
 
+@pytest.mark.slow
 def test_a_block_lasts_for_the_block_and_an_end_on_another_thread_ends(lab, world):
     cluster = lab(SERVER, world=world)
     cluster.server(0).call("work", 1)
@@ -95,6 +96,7 @@ def test_a_block_lasts_for_the_block_and_an_end_on_another_thread_ends(lab, worl
     assert len(ended) == 4
 
 
+@pytest.mark.slow
 def test_a_crash_ends_what_the_server_was_in_and_what_waits_for_an_end_is_an_instant(lab, world):
     cluster = lab(SERVER, world=world)
     for server in (0, 1):
@@ -112,6 +114,7 @@ def test_a_crash_ends_what_the_server_was_in_and_what_waits_for_an_end_is_an_ins
     assert [(note.host, note.topic) for note in notes] == [("0", "waiting")]
 
 
+@pytest.mark.slow
 def test_a_shutdown_ends_them_too_and_the_next_incarnation_begins_anew(lab, world):
     cluster = lab(SERVER, world=world)
     cluster.server(0).call("hold_in_background")
@@ -144,6 +147,7 @@ def without_annotations(snippet: str) -> str:
     return ast.unparse(ast.fix_missing_locations(_Without().visit(ast.parse(snippet))))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", [1, 2])
 def test_they_do_not_change_the_run(lab, world, seed):
     def run(snippet: str) -> tuple[str, Any]:
@@ -158,6 +162,7 @@ def test_they_do_not_change_the_run(lab, world, seed):
     assert run(SERVER) == run(without_annotations(SERVER))
 
 
+@pytest.mark.slow
 def test_endless_ones_are_cut_and_then_a_spin(lab, world):
     cluster = lab(SERVER + '    def go(self):\n        while True:\n            with annotate("x", "y" * 1000): pass\n')
     with breaks(NO_SPIN, 0):
@@ -165,6 +170,7 @@ def test_endless_ones_are_cut_and_then_a_spin(lab, world):
     assert sum(isinstance(event, Annotated) for event in cluster.journal) == (1 << 20) // 1003
 
 
+@pytest.mark.slow
 def test_what_is_no_text_is_written_as_print_does(lab, world):
     cluster = lab(SERVER + '    def go(self):\n        annotate("\\ud800", "x\\udfff")\n', world=world)
     cluster.server(0).call("go")

@@ -148,6 +148,7 @@ def test_a_handler_that_raises_names_server_handler_file_and_line(lab, world):
     assert_breaks(Verdict.of(error), THREADS_SURVIVE, 1, thread="Server.ping", type="ZeroDivisionError", place=place)
 
 
+@pytest.mark.slow
 def test_a_handler_that_returns_the_wrong_type_is_named(lab, world):
     snippet = BASE.replace("return Pong(args.number)", "pass") + (
         '    def go(self): self.ends[1].call("Server.ping", Ping(1))\n'
@@ -157,6 +158,7 @@ def test_a_handler_that_returns_the_wrong_type_is_named(lab, world):
     golden(str(error))
 
 
+@pytest.mark.slow
 def test_a_server_that_prints_without_end_is_stopped(lab, world):
     error = error_of(lab, world, BASE + '    def go(self):\n        while True: print("x" * 1000)\n')
     place = line_of(BASE + "    def go(self):\n        while True: print()", "while True")
@@ -210,6 +212,7 @@ HOSTILE = {
 }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", HOSTILE)
 def test_a_child_process_that_fails_is_named_and_leaves_nothing_behind(lab, name):
     statement, expected = HOSTILE[name]
@@ -224,6 +227,7 @@ def test_a_child_process_that_fails_is_named_and_leaves_nothing_behind(lab, name
     wait_until_gone(pids)
 
 
+@pytest.mark.slow
 def test_a_child_that_hangs_in_c_code_is_named_with_its_line(lab):
     snippet = "import re\n" + BASE + '    def go(self): re.match("(a+)+$", "a" * 50 + "b")\n'
     cluster = lab(snippet, world="processes", step_wall_limit_s=3.0)
@@ -236,6 +240,7 @@ def test_a_child_that_hangs_in_c_code_is_named_with_its_line(lab):
     wait_until_gone(pids)
 
 
+@pytest.mark.slow
 def test_a_failed_run_leaves_the_next_one_unharmed(lab):
     broken = lab(REACH + BASE + "    def go(self): real('posix')._exit(7)\n", world="processes")
     with pytest.raises(CodeFault):
@@ -244,6 +249,7 @@ def test_a_failed_run_leaves_the_next_one_unharmed(lab):
     assert healthy.server(0).call("go") == 1
 
 
+@pytest.mark.slow
 def test_children_end_when_the_judge_is_killed(tmp_path):
     import subprocess
     import sys
@@ -313,6 +319,7 @@ class Server:
     assert (Verdict.of(error).facts["type"], Verdict.of(error).place) == ("SystemExit", line_of(snippet, exits))
 
 
+@pytest.mark.slow
 def test_a_module_that_spins_while_it_is_imported_is_reported(lab, world):
     cluster = lab(REACH + SPIN + "class Server: pass\n", world=world)
     with pytest.raises(CodeFault) as caught:

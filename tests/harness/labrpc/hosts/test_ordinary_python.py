@@ -2,6 +2,8 @@
 
 import pytest
 
+pytestmark = pytest.mark.slow
+
 SERVER = """
 import collections, logging, os, pathlib, pickle, signal, socket, typing_extensions
 from labrpc import decode, encode

@@ -12,6 +12,8 @@ import pytest
 from tests.harness.conftest import ROOT
 from tests.harness.skips import NotApplicable
 
+pytestmark = pytest.mark.slow
+
 _SCRIPT = """\
 from tester.clusters.raft_cluster import RaftCluster
 from tester.clusters.run import Options, Run

@@ -38,12 +38,14 @@ def stop_for(watch: MachineWatch, seconds: float) -> None:
     os.kill(watch._process.pid, signal.SIGCONT)
 
 
+@pytest.mark.slow
 def test_a_machine_that_stands_still_is_noticed(watch):
     stop_for(watch, 0.6)
     eventually(lambda: watch.lost.length_ns >= 500_000_000)
     assert watch.lost.at_ns > 600_000_000
 
 
+@pytest.mark.slow
 def test_what_was_noticed_is_known_after_the_end(watch):
     stop_for(watch, 0.6)
     assert select.select([watch._pipe], [], [], 60)[0]
@@ -112,6 +114,7 @@ class Late:
         return AssertionError("no leader") if self.tries <= self.failures else None
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("failures", "tries", "passes"), [(1, 2, True), (3, 4, True), (9, 4, False)])
 def test_a_busy_machine_gives_no_verdict(monkeypatch, failures, tries, passes):
     monkeypatch.setattr(late_harness, "MOST_LOST_NS", -1)  # whatever it took was too much

@@ -80,12 +80,13 @@ ENDINGS = {
 }
 
 
-@pytest.mark.exhaustive(but=["a test fails"])
+@pytest.mark.slow
 @pytest.mark.parametrize("ending", ENDINGS)
 def test_nothing_is_left_when_the_judge_ends(ending):
     Judge(ENDINGS[ending]).check_that_nothing_is_left()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("number", [signal.SIGKILL, signal.SIGTERM, signal.SIGINT, signal.SIGHUP])
 def test_nothing_is_left_when_the_judge_is_sent(number):
     judge = Judge("cluster.sleep(60)\n")
@@ -93,6 +94,7 @@ def test_nothing_is_left_when_the_judge_is_sent(number):
     judge.check_that_nothing_is_left()
 
 
+@pytest.mark.slow
 def test_nothing_is_left_when_paused_servers_lose_their_judge():
     judge = Judge("cluster.network.pause(0)\nprint('paused', flush=True)\ncluster.sleep(60)\n")
     assert judge.process.stdout is not None
@@ -101,6 +103,7 @@ def test_nothing_is_left_when_paused_servers_lose_their_judge():
     judge.check_that_nothing_is_left()
 
 
+@pytest.mark.slow
 def test_no_process_is_left_when_judge_and_fork_server_are_killed_at_once():
     judge = Judge("cluster.network.pause(0)\nprint('paused', flush=True)\ncluster.sleep(60)\n")
     assert judge.process.stdout is not None
@@ -113,6 +116,7 @@ def test_no_process_is_left_when_judge_and_fork_server_are_killed_at_once():
     shutil.rmtree(judge.folder)  # a folder is too much to ask
 
 
+@pytest.mark.slow
 def test_when_the_fork_server_dies_the_run_fails_and_nothing_is_left():
     judge = Judge("os.kill(machines.fork_server.pid, 9)\ncluster.crash(0)\ncluster.start(0)\n")
     _, errors = judge.process.communicate(timeout=30)
@@ -124,6 +128,7 @@ def run_cluster(servers: int = 3) -> Any:
     return RaftCluster(Run(1, Options(clock="real", servers="processes")), servers)
 
 
+@pytest.mark.slow
 def test_killed_servers_recover_from_their_disks():
     cluster = run_cluster()
     try:
@@ -138,6 +143,7 @@ def test_killed_servers_recover_from_their_disks():
         cluster.run.close()
 
 
+@pytest.mark.slow
 def test_a_paused_leader_is_replaced_and_learns_of_it():
     cluster = run_cluster()
     try:
@@ -152,6 +158,7 @@ def test_a_paused_leader_is_replaced_and_learns_of_it():
         cluster.run.close()
 
 
+@pytest.mark.slow
 def test_a_lost_save_ends_the_run_with_whose_fault_it_is():
     cluster = run_cluster()
     try:
@@ -189,6 +196,7 @@ def test_loses(raft_cluster):
 """
 
 
+@pytest.mark.slow
 def test_the_disk_that_lost_a_save_is_kept_beside_the_failure(pytester):
     pytester.makepyfile(LOSES)
     result = pytester.runpytest_subprocess(*FEW_PLUGINS, "--seed", "5", *REAL)
@@ -198,6 +206,7 @@ def test_the_disk_that_lost_a_save_is_kept_beside_the_failure(pytester):
     assert all(file.read_bytes() == b"nothing of what was saved" for file in files)
 
 
+@pytest.mark.slow
 def test_a_clock_cannot_be_set():
     cluster = run_cluster(1)
     try:
@@ -210,7 +219,7 @@ def test_a_clock_cannot_be_set():
 # ------------------------------------------------------------------ machines in need
 
 
-@pytest.mark.exhaustive
+@pytest.mark.weekly
 def test_few_files_are_enough_or_the_error_says_what_to_raise(tmp_path):
     script = (
         "import resource\n"
@@ -233,6 +242,7 @@ def test_few_files_are_enough_or_the_error_says_what_to_raise(tmp_path):
     assert "raise the limit on open files (ulimit -n)" in attempt(20, 15)
 
 
+@pytest.mark.slow
 def test_a_disk_that_fails_is_not_the_servers_fault(tmp_path):
     """A limit on the size of files replaces a full disk."""
     script = (
@@ -253,7 +263,7 @@ def test_a_disk_that_fails_is_not_the_servers_fault(tmp_path):
 # ------------------------------------------------------------------ graded tests
 
 
-@pytest.mark.exhaustive
+@pytest.mark.weekly
 def test_graded_tests_pass_on_the_reference(run_pytest):
     names = ["initial_election", "basic_agree", "persist_basic", "rsm_shutdown", "snapshot_init"]
     result = run_pytest(*REAL, "-k", " or ".join(names), tests=str(ROOT / "tests" / "labs"), own_process=True)
@@ -281,7 +291,7 @@ def check_that_nothing_is_left_of_forever(folder: Path) -> None:
     eventually(lambda: not Path(disks).exists())
 
 
-@pytest.mark.exhaustive
+@pytest.mark.weekly
 @pytest.mark.parametrize(
     ("kill", "number", "told"),
     [

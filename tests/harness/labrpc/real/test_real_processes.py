@@ -120,6 +120,7 @@ def boot(tmp_path: Path, fork_server: ForkServer) -> Iterator[Boot]:
 # ------------------------------------------------------------------ disks and crashes
 
 
+@pytest.mark.slow
 def test_a_restart_finds_what_was_saved(boot):
     server = boot()
     server.call("save", b"one")
@@ -129,6 +130,7 @@ def test_a_restart_finds_what_was_saved(boot):
     assert server.restart().call("found") == (b"two", b"")
 
 
+@pytest.mark.slow
 def test_a_kill_amid_saves_leaves_what_one_of_them_left(boot):
     server = boot()
     for round_ in range(10):
@@ -140,6 +142,7 @@ def test_a_kill_amid_saves_leaves_what_one_of_them_left(boot):
         assert raft_state == raft_state[:1] * 1000
 
 
+@pytest.mark.slow
 def test_a_save_is_reported_durable_before_it_returns(boot):
     server = boot()
     asked = server.ask("save", b"x")
@@ -150,6 +153,7 @@ def test_a_save_is_reported_durable_before_it_returns(boot):
     assert seen[-1].control == asked
 
 
+@pytest.mark.slow
 def test_an_instant_of_a_shut_down_server_is_what_its_successor_starts_from(boot):
     server = boot()
     server.call("save", b"before")
@@ -161,6 +165,7 @@ def test_an_instant_of_a_shut_down_server_is_what_its_successor_starts_from(boot
     assert successor.call("found") == (b"before", b"")
 
 
+@pytest.mark.slow
 def test_a_server_that_is_shut_down_amid_saves_may_go_on_saving(boot):
     """Its successor's disk need not hold the saves that it makes after that instant."""
     server = boot()
@@ -171,6 +176,7 @@ def test_a_server_that_is_shut_down_amid_saves_may_go_on_saving(boot):
         server = Lone(server.machines, server.process.surviving_disk(), incarnation)
 
 
+@pytest.mark.slow
 def test_a_damaged_disk_is_a_lost_save(boot):
     server = boot()
     server.call("save", b"x" * 100)
@@ -180,6 +186,7 @@ def test_a_damaged_disk_is_a_lost_save(boot):
         server.process.surviving_disk()
 
 
+@pytest.mark.slow
 def test_a_disk_that_says_durable_too_early_loses_a_save(boot, tmp_path):
     """Puts back the server's files of an earlier instant, as if nothing had been written since."""
     server = boot()
@@ -201,6 +208,7 @@ labrpc.storage.disk_store.DiskStore.commit = lambda self, state, *rest: state ==
 """
 
 
+@pytest.mark.slow
 def test_a_persister_that_forgets_a_save_is_caught_at_the_next_crash(tmp_path, monkeypatch):
     """The store is broken only in the servers' processes."""
     start = "import sys; sys.path[:0] = {first!r}\n" + FORGETFUL
@@ -359,6 +367,7 @@ HOSTILE = {
 }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", HOSTILE)
 def test_a_child_that_fails_is_reported_with_how(boot, name):
     statement, expected = HOSTILE[name]
@@ -371,6 +380,7 @@ def test_a_child_that_fails_is_reported_with_how(boot, name):
     assert not is_running(server.process.pid)
 
 
+@pytest.mark.slow
 def test_what_a_child_wrote_to_standard_error_is_shown(boot):
     server = boot("def go(self): real('posix').write(2, b'the last words'); real('posix')._exit(1)\n")
     server.ask("go")
@@ -394,6 +404,7 @@ def get_stuck(server: Lone) -> None:
     eventually(marker.exists)
 
 
+@pytest.mark.slow
 def test_a_child_that_does_not_read_is_reported_and_does_not_hold_up_who_posts(boot):
     server = boot(STUCK, longest_unread_s=5.0)
     get_stuck(server)
@@ -407,6 +418,7 @@ def test_a_child_that_does_not_read_is_reported_and_does_not_hold_up_who_posts(b
     assert not is_running(server.process.pid)
 
 
+@pytest.mark.slow
 def test_a_child_for_which_too_much_waits_is_reported(boot, monkeypatch):
     server = boot(STUCK)
     get_stuck(server)
@@ -416,6 +428,7 @@ def test_a_child_for_which_too_much_waits_is_reported(boot, monkeypatch):
     assert "and 3 MB wait for it" in server.next(frames.Diagnosis).text
 
 
+@pytest.mark.slow
 def test_a_child_that_sends_too_much_has_to_wait(boot, monkeypatch):
     monkeypatch.setattr(processes, "MOST_UNHANDLED", 100)
     server = boot("def go(self):\n    while True: self.ends[0].call('Server.x', Ping(1), timeout=0)\n")
@@ -430,6 +443,7 @@ def test_a_child_that_sends_too_much_has_to_wait(boot, monkeypatch):
     assert not is_running(server.process.pid)
 
 
+@pytest.mark.slow
 def test_large_messages_come_through_in_pieces(boot):
     server = boot("def echo(self, data): return data\n")
     data = os.urandom(5_000_000)
@@ -442,6 +456,7 @@ def test_large_messages_come_through_in_pieces(boot):
 # ------------------------------------------------------------------ pause
 
 
+@pytest.mark.slow
 def test_a_paused_server_stands_still_and_goes_on(boot):
     snippet = """
         def count(self):
@@ -471,6 +486,7 @@ def test_a_paused_server_stands_still_and_goes_on(boot):
     assert counted <= (ran + time.monotonic() - began) / 0.001
 
 
+@pytest.mark.slow
 def test_a_paused_server_may_read_nothing_and_be_killed(boot):
     server = boot(longest_unread_s=0.5)
     server.call("save", b"x")

@@ -62,6 +62,7 @@ def new_threads(before) -> set[str]:
 # ------------------------------------------------------------------ the same tests, the same judge
 
 
+@pytest.mark.slow
 def test_servers_elect_and_agree_and_leave_no_thread_behind(real_run, threads_before, patient_close):
     before = time.monotonic()
     cluster = RaftCluster(real_run, 3)
@@ -84,6 +85,7 @@ def test_servers_elect_and_agree_and_leave_no_thread_behind(real_run, threads_be
     assert new_threads(threads_before) == set()
 
 
+@pytest.mark.slow
 def test_the_journal_can_be_read_and_drawn(real_run):
     cluster = RaftCluster(real_run, 3)
     cluster.one("x", 3)
@@ -97,6 +99,7 @@ def test_the_journal_can_be_read_and_drawn(real_run):
     assert any(event.text.startswith("acts as leader") for event in listing_of(read(cluster.journal)).events)
 
 
+@pytest.mark.slow
 def test_a_sample_of_the_graded_tests_passes(run_pytest):
     result = run_pytest("--clock", "real", "--seed", "3", "-k", "initial", "-v", own_process=True)
     result.assert_outcomes(passed=1)
@@ -104,6 +107,7 @@ def test_a_sample_of_the_graded_tests_passes(run_pytest):
     assert "real seconds" in result.stdout.str()
 
 
+@pytest.mark.slow
 def test_a_broken_rule_is_found_and_told_with_the_way_to_the_virtual_clock(run_pytest, tmp_path):
     solution = tmp_path / "solution"
     shutil.copytree(ROOT / "raft", solution / "raft")
@@ -126,7 +130,7 @@ def test_a_broken_rule_is_found_and_told_with_the_way_to_the_virtual_clock(run_p
     assert "tester replay test_initial_election --seed 3" in text
 
 
-@pytest.mark.exhaustive
+@pytest.mark.weekly
 def test_a_server_that_remembers_its_clients_is_told_how_much(run_pytest, tmp_path):
     solution = tmp_path / "solution"
     for package in ("raft", "kvraft"):
@@ -167,6 +171,7 @@ class Server:
 """
 
 
+@pytest.mark.slow
 def test_servers_share_no_module_and_their_output_is_in_the_journal(lab):
     cluster = lab(OWN, clock="real")
     first, second = cluster.server(0).call("draws"), cluster.server(1).call("draws")
@@ -181,6 +186,7 @@ def test_servers_share_no_module_and_their_output_is_in_the_journal(lab):
     assert [event.text for event in cluster.journal if isinstance(event, Annotated)] == ["noted"]
 
 
+@pytest.mark.slow
 def test_a_save_is_durable_when_it_returns_and_all_before_it_are(lab):
     cluster = lab(OWN, clock="real", disturbance=FixedDisturbance(longest_async_save_ns=5_000_000))
     assert cluster.server(0).call("save") is True
@@ -229,6 +235,7 @@ class Server:
 """
 
 
+@pytest.mark.slow
 def test_handlers_that_block_do_not_keep_controls_from_being_answered(lab, threads_before, patient_close):
     cluster = lab(BUSY, clock="real")
     cluster.server(0).call("ask_often", 80)
@@ -239,6 +246,7 @@ def test_handlers_that_block_do_not_keep_controls_from_being_answered(lab, threa
     assert new_threads(threads_before) == set()
 
 
+@pytest.mark.slow
 def test_a_paused_server_finds_what_has_come_when_it_goes_on(lab):
     cluster = lab(BUSY, clock="real")
     cluster.network.pause(0)
@@ -249,6 +257,7 @@ def test_a_paused_server_finds_what_has_come_when_it_goes_on(lab):
     assert asked.join() == 42
 
 
+@pytest.mark.slow
 def test_a_clock_cannot_be_set(lab):
     cluster = lab(BUSY, clock="real")
     with pytest.raises(UsageError, match="with --clock virtual only"):
@@ -306,6 +315,7 @@ class Server:
 """
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("how", ["queue", "event", "call", "sleep", "loop", "swallow", "timer", "pool"])
 def test_a_crash_ends_the_threads_of_a_server_that_has_no_kill(lab, threads_before, how):
     cluster = lab(THREADS, clock="real")
@@ -319,6 +329,7 @@ def test_a_crash_ends_the_threads_of_a_server_that_has_no_kill(lab, threads_befo
     assert cluster.server(0).call("die") is None
 
 
+@pytest.mark.slow
 def test_a_thread_that_nothing_can_end_is_named_with_its_line(lab):
     cluster = lab(THREADS, clock="real")
     cluster.server(0).call("block_in", "lock")
@@ -329,6 +340,7 @@ def test_a_thread_that_nothing_can_end_is_named_with_its_line(lab):
     assert "raft/__init__.py:" in warning
 
 
+@pytest.mark.slow
 def test_a_thread_that_dies_fails_the_test_with_its_line(lab):
     cluster = lab(THREADS, clock="real")
     line = header_line(1 + THREADS.strip().split("\n").index('        raise ValueError("no such entry")'))
@@ -343,6 +355,7 @@ def test_a_thread_that_dies_fails_the_test_with_its_line(lab):
 # ------------------------------------------------------------------ the machine's faults, and the user's hand
 
 
+@pytest.mark.slow
 def test_a_failure_after_the_harness_stood_still_is_the_harness_s(lab):
     cluster = lab(BUSY, clock="real")
     cluster.spawn(lambda: cluster.sleep(0.1))
@@ -393,6 +406,7 @@ def test_sleeps(raft_cluster):
 """
 
 
+@pytest.mark.slow
 def test_a_stall_is_reported_as_the_harness_s_fault(run_pytest, tmp_path):
     (tmp_path / "test_slow.py").write_text(STALLS)
     result = run_pytest(
@@ -404,6 +418,7 @@ def test_a_stall_is_reported_as_the_harness_s_fault(run_pytest, tmp_path):
     assert re.search(r"so the test was run (once|\d times) more", text)
 
 
+@pytest.mark.slow
 def test_a_test_whose_run_stood_still_has_one_more_try(run_pytest, tmp_path):
     (tmp_path / "test_slow.py").write_text(STALLS)
     result = run_pytest("--clock", "real", "-k", "first", tests=str(tmp_path / "test_slow.py"), own_process=True)
@@ -411,6 +426,7 @@ def test_a_test_whose_run_stood_still_has_one_more_try(run_pytest, tmp_path):
     result.stdout.re_match_lines([r".*was stalled for [\d.]+ s.* so the test was run (once|\d times) more"])
 
 
+@pytest.mark.slow
 def test_the_wall_time_limit_shows_where_every_thread_is(run_pytest, tmp_path):
     (tmp_path / "test_slow.py").write_text(STALLS)
     result = run_pytest(
@@ -422,6 +438,7 @@ def test_the_wall_time_limit_shows_where_every_thread_is(run_pytest, tmp_path):
     assert "in _election_timer\n" in text
 
 
+@pytest.mark.slow
 def test_ctrl_c_is_raised_in_the_test_at_once(real_run):
     cluster = RaftCluster(real_run, 3)
     with pytest.raises(KeyboardInterrupt), interrupts.deferred(real_run):
@@ -430,6 +447,7 @@ def test_ctrl_c_is_raised_in_the_test_at_once(real_run):
     assert cluster.coordinator.now < 25e9
 
 
+@pytest.mark.slow
 def test_the_switch_interval_holds_for_the_run():
     before = sys.getswitchinterval()
     run = Run(1, Options(clock="real", switch_interval=0.0001))
@@ -440,6 +458,7 @@ def test_the_switch_interval_holds_for_the_run():
     assert sys.getswitchinterval() == pytest.approx(before)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("arguments", "expected"),
     [

@@ -52,6 +52,7 @@ class Server:
 """
 
 
+@pytest.mark.slow
 def test_what_was_saved_survives_a_crash_and_nothing_else_does(lab, world):
     cluster = lab(COUNTER, world=world)
     assert [cluster.server(0).call("add") for _ in range(3)] == [1, 2, 3]
@@ -64,11 +65,13 @@ def test_what_was_saved_survives_a_crash_and_nothing_else_does(lab, world):
     assert cluster.server(0).call("births") == (1, [0])
 
 
+@pytest.mark.slow
 def test_two_servers_share_no_class_attribute_and_no_module(lab, world):
     cluster = lab(COUNTER, servers=3, world=world)
     assert [cluster.server(n).call("births") for n in range(3)] == [(1, [0]), (1, [1]), (1, [2])]
 
 
+@pytest.mark.slow
 def test_a_crash_can_fall_between_a_save_and_its_reply(lab, world):
     cluster = lab(COUNTER, world=world)
     cluster.sleep(0.1)
@@ -85,6 +88,7 @@ def test_a_crash_can_fall_between_a_save_and_its_reply(lab, world):
     assert cluster.server(0).call("ask", 1) == 2, "the save before the crash must have survived"
 
 
+@pytest.mark.slow
 def test_a_save_that_a_crash_cuts_short_is_there_whole_or_not_at_all(lab, world):
     outcomes = set()
     for seed in range(10):
@@ -97,6 +101,7 @@ def test_a_save_that_a_crash_cuts_short_is_there_whole_or_not_at_all(lab, world)
     assert outcomes == {b"", encode(1)}
 
 
+@pytest.mark.slow
 def test_a_crash_keeps_a_prefix_of_the_pending_saves(lab, world):
     kept = set()
     for seed in range(12):
@@ -134,6 +139,7 @@ class Server:
 """
 
 
+@pytest.mark.slow
 def test_no_bare_except_and_no_finally_outlives_a_crash(lab, world):
     cluster = lab(STUBBORN, world=world)
     cluster.sleep(0.1)
@@ -215,6 +221,7 @@ class Server:
 """
 
 
+@pytest.mark.slow
 def test_a_shut_down_server_runs_on_without_network_and_disk_until_all_has_returned(lab, world):
     cluster = lab(SHUTDOWN.format(hangs=False), world=world)
     cluster.sleep(0.5)
@@ -266,6 +273,7 @@ def test_an_open_call_of_the_test_is_told_apart_from_the_servers_own_threads(lab
     assert shutdown.remaining_threads() == ["hanger", "test calls hang"], "old copies of test_3b_rsm.py need this name"
 
 
+@pytest.mark.slow
 def test_a_server_can_restart_while_its_former_incarnation_winds_down(lab, world):
     cluster = lab(COUNTER, world=world)
     cluster.server(0).call("add")
@@ -313,6 +321,7 @@ def test_a_resumed_servers_timers_go_on_without_any_message(lab, world):
     assert 10 <= cluster.server(0).call("count") <= 13
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("instant_ns", range(0, 2000, 250))
 def test_a_crash_at_any_instant_of_the_start_is_clean(lab, world, instant_ns):
     cluster = lab(TICKING, world=world)
@@ -330,6 +339,7 @@ def test_a_shutdown_disarms_a_pending_crash(lab, world):
     assert cluster.shutdown(1).remaining_threads() == []
 
 
+@pytest.mark.slow
 def test_a_paused_server_that_is_shut_down_hears_of_it(lab, world):
     cluster = lab(SHUTDOWN.format(hangs=False), world=world)
     cluster.sleep(0.5)
@@ -337,6 +347,7 @@ def test_a_paused_server_that_is_shut_down_hears_of_it(lab, world):
     assert cluster.shutdown(0).remaining_threads() == []
 
 
+@pytest.mark.slow
 def test_code_that_catches_everything_in_a_c_loop_cannot_hold_up_a_crash(lab):
     cluster = lab("""
         import itertools
@@ -357,6 +368,7 @@ def test_code_that_catches_everything_in_a_c_loop_cannot_hold_up_a_crash(lab):
     cluster.sleep(1)
 
 
+@pytest.mark.slow
 def test_two_clusters_at_once_leave_the_process_as_it_was(lab, world):
     import gc
     import os

@@ -214,6 +214,7 @@ def test_a_refused_partition_changes_nothing() -> None:
 # ------------------------------------------------------------------ latency
 
 
+@pytest.mark.slow
 def test_a_quiet_link_takes_0_2_to_2_ms_on_average_and_differs_by_seed() -> None:
     averages = []
     for seed in range(200):
@@ -241,6 +242,7 @@ def test_a_negative_latency_is_an_error() -> None:
 # ------------------------------------------------------------------ weather
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("is_reply", [False, True], ids=["requests", "replies"])
 def test_an_unreliable_network_loses_a_tenth_and_delays_up_to_26_ms(is_reply: bool) -> None:
     net = network(latency_ns=0)
@@ -252,6 +254,7 @@ def test_an_unreliable_network_loses_a_tenth_and_delays_up_to_26_ms(is_reply: bo
     assert statistics.fmean(found) == pytest.approx(13 * MS, rel=0.03)
 
 
+@pytest.mark.slow
 def test_a_climate_says_how_much_is_lost_how_late_and_how_often_twice() -> None:
     climate = Climate(
         spread_ns=4 * MS,
@@ -328,6 +331,7 @@ def test_long_reordering_leaves_requests_alone() -> None:
     assert set(delays(net, 1000)) == {0}
 
 
+@pytest.mark.slow
 def test_late_requests_are_held_back_between_servers_alone() -> None:
     net = network(latency_ns=0)
     net.late_requests = True
@@ -507,6 +511,7 @@ weathers = st.sampled_from(list(every_weather()))
 PURPOSES = ["jitter", "drop", "delay", "reorder", "reorder-delay", "duplicate", "notice"]
 
 
+@pytest.mark.slow
 @given(st.integers(0, 2**64), scripts, weathers)
 def test_the_same_seed_gives_the_same_fates(seed: int, script: Any, weather: dict[str, Any]) -> None:
     assert fates(seed, script, {}, weather) == fates(seed, script, {}, weather)
@@ -517,6 +522,7 @@ def test_other_seeds_give_other_fates() -> None:
     assert len({repr(fates(seed, script, {}, {"reliable": False})) for seed in range(50)}) == 50
 
 
+@pytest.mark.slow
 @given(st.integers(0, 2**64), scripts, weathers)
 def test_a_links_fates_do_not_depend_on_other_links(seed: int, script: Any, weather: dict[str, Any]) -> None:
     together = fates(seed, script, {}, weather)
@@ -525,6 +531,7 @@ def test_a_links_fates_do_not_depend_on_other_links(seed: int, script: Any, weat
     assert [entry for entry in together if entry[0][:2] == (source, target)] == alone
 
 
+@pytest.mark.slow
 @given(st.integers(0, 2**64), scripts, weathers, st.data())
 @settings(max_examples=200)
 def test_overriding_one_decision_changes_no_other_messages_fate(

@@ -127,6 +127,7 @@ def test_the_script_is_worth_crashing(scripted: tuple[FaultyDisk, Ledger]) -> No
     assert max(high - low for low, high in (moment.note for moment in disk.moments)) >= 6, "saves pending at once"
 
 
+@pytest.mark.slow
 def test_every_power_failure_keeps_a_prefix_with_all_that_was_acknowledged(scripted: tuple[FaultyDisk, Ledger]) -> None:
     disk, ledger = scripted
     points = 0
@@ -138,12 +139,14 @@ def test_every_power_failure_keeps_a_prefix_with_all_that_was_acknowledged(scrip
     assert points > 3000
 
 
+@pytest.mark.slow
 def test_a_kill_with_the_power_on_loses_nothing_that_was_acknowledged(scripted: tuple[FaultyDisk, Ledger]) -> None:
     disk, ledger = scripted
     for moment in disk.moments:
         check(FaultyDisk.at(moment), ledger, moment.note, f"before {moment.before}")
 
 
+@pytest.mark.slow
 def test_a_power_failure_while_recovering_from_a_kill_loses_nothing(scripted: tuple[FaultyDisk, Ledger]) -> None:
     """The new process may read bytes that are not durable, so its first operations must not rely on them."""
     disk, ledger = scripted
@@ -158,6 +161,7 @@ def test_a_power_failure_while_recovering_from_a_kill_loses_nothing(scripted: tu
     assert points > 3000
 
 
+@pytest.mark.slow
 def test_a_power_failure_while_recovering_from_a_power_failure_loses_nothing(
     scripted: tuple[FaultyDisk, Ledger],
 ) -> None:
@@ -174,6 +178,7 @@ def test_a_power_failure_while_recovering_from_a_power_failure_loses_nothing(
     assert points > 1000
 
 
+@pytest.mark.slow
 def test_what_recovery_found_once_is_found_for_ever(scripted: tuple[FaultyDisk, Ledger]) -> None:
     """If one opening finds a pending save, the next opening must find it too, because the server has acted on it."""
     disk, _ = scripted
@@ -184,6 +189,7 @@ def test_what_recovery_found_once_is_found_for_ever(scripted: tuple[FaultyDisk, 
             assert {reopened(last) for _, last in survivors(after.now())} == {found}, where
 
 
+@pytest.mark.slow
 def test_leftovers_are_removed(scripted: tuple[FaultyDisk, Ledger]) -> None:
     disk, _ = scripted
     for moment in disk.moments:
@@ -225,6 +231,7 @@ def few_saves(disk: FaultyDisk, ledger: Ledger) -> OSError | None:
     return failure
 
 
+@pytest.mark.slow
 def test_a_disk_that_is_full_at_any_byte_fails_the_save_and_keeps_the_earlier_ones() -> None:
     roomy = FaultyDisk()
     assert few_saves(roomy, Ledger()) is None
@@ -242,6 +249,7 @@ def test_a_disk_that_is_full_at_any_byte_fails_the_save_and_keeps_the_earlier_on
         check(disk, ledger, ledger.note(), f"full at byte {room}, room made")
 
 
+@pytest.mark.slow
 def test_an_fsync_that_fails_fails_the_save_and_keeps_the_earlier_ones() -> None:
     sound = FaultyDisk()
     assert few_saves(sound, Ledger()) is None

@@ -82,6 +82,7 @@ def flips(data: bytes) -> Iterator[tuple[int, bytes]]:
             yield place, data[:place] + bytes([other]) + data[place + 1 :]
 
 
+@pytest.mark.slow
 def test_any_flip_in_a_confirmed_log_is_refused_or_harmless() -> None:
     log = saved(4, snapshot=b"snapshot", confirmed=True)["log"]
     confirmation = len(saved(4, snapshot=b"snapshot", confirmed=False)["log"])
@@ -94,6 +95,7 @@ def test_any_flip_in_a_confirmed_log_is_refused_or_harmless() -> None:
                 wal.recover(flipped)
 
 
+@pytest.mark.slow
 def test_any_flip_in_an_unconfirmed_last_record_drops_that_record_alone() -> None:
     """This damage looks like a record cut short, so it cannot be detected. Damage before it is refused all the same."""
     log = saved(4, confirmed=False)["log"]

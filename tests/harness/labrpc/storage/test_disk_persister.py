@@ -62,6 +62,7 @@ def in_threads(count: int, work: Callable[[int], None]) -> None:
     assert errors == []
 
 
+@pytest.mark.slow
 def test_threads_save_in_parallel_on_a_real_disk(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     fsyncs = 0
     real = os.fsync
@@ -305,6 +306,7 @@ def test_a_save_costs_one_write_and_one_fsync() -> None:
 # ------------------------------------------------------------------ real files and real processes
 
 
+@pytest.mark.slow
 def test_a_directory_has_one_persister_at_a_time(tmp_path: Path) -> None:
     command = "import sys, labrpc; labrpc.DiskPersister(sys.argv[1]).close()"
     with DiskPersister(tmp_path) as persister:
@@ -403,6 +405,7 @@ KILLED = textwrap.dedent(
 )
 
 
+@pytest.mark.slow
 def test_a_process_killed_in_the_middle_of_saves_loses_none_that_it_acknowledged(tmp_path: Path) -> None:
     draw = random.Random(20)
     last = 0

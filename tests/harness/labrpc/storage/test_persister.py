@@ -548,6 +548,7 @@ def perform(driver: Driver, program: list[list[Action]], log: list[tuple[str, in
 latencies = st.lists(st.integers(0, 15).map(lambda ms: ms * MS), min_size=24, max_size=24)
 
 
+@pytest.mark.slow
 @given(programs, latencies)
 @settings(max_examples=150)
 def test_saves_complete_in_order_whatever_the_threads_do(program: list[list[Action]], latencies: list[int]) -> None:
@@ -563,6 +564,7 @@ def test_saves_complete_in_order_whatever_the_threads_do(program: list[list[Acti
     assert perform(Driver(latencies), program, []) == told
 
 
+@pytest.mark.slow
 @given(programs, latencies, st.data())
 @settings(max_examples=150)
 def test_a_crash_anywhere_keeps_a_prefix_with_all_that_was_promised(

@@ -26,7 +26,7 @@ COMMANDS = {
 }
 
 
-@pytest.mark.exhaustive(but=["workers"])
+@pytest.mark.slow
 @pytest.mark.parametrize("command", COMMANDS)
 def test_the_line_is_named_before_the_verdict(tmp_path, command):
     arguments = sys.executable, "-m", *COMMANDS[command], plant_mutant("busy-election-timer", tmp_path)
@@ -40,6 +40,7 @@ def test_the_line_is_named_before_the_verdict(tmp_path, command):
     assert first.startswith("note: thread election timer")
 
 
+@pytest.mark.slow
 def test_code_that_computes_for_a_while_gets_a_note_and_the_same_run(tmp_path, monkeypatch):
     head = "    def get_state(self)"
     computes = ":\n        for _ in range(0 if hasattr(self, 'warm') else 300_000):\n            self.warm = True\n"

@@ -50,6 +50,7 @@ def line_of(methods: str, text: str) -> str:
     return f"raft/__init__.py:{header_line(1 + next(n for n, line in enumerate(lines) if text in line))}"
 
 
+@pytest.mark.slow
 def test_acquiring_ones_own_lock_is_a_deadlock_named_with_its_line(lab, world):
     methods = """
     def go(self):
@@ -61,6 +62,7 @@ def test_acquiring_ones_own_lock_is_a_deadlock_named_with_its_line(lab, world):
     check(fault(lab, world, methods), NO_DEADLOCK, 0, place=line_of(methods, "self.mu.acquire()"))
 
 
+@pytest.mark.slow
 def test_a_cycle_of_locks_names_both_threads_and_both_locks(lab, world):
     methods = """
     def go(self):
@@ -204,7 +206,7 @@ def test_a_lock_used_as_a_signal_is_no_deadlock_but_a_warning(lab, world):
     assert any("Server.mu is released by a thread that does not hold it" in text for text in cluster.run.warnings)
 
 
-@pytest.mark.exhaustive
+@pytest.mark.weekly
 def test_a_spin_is_reported_with_its_line_instead_of_hanging(lab, world):
     methods = """
     def go(self):
@@ -216,6 +218,7 @@ def test_a_spin_is_reported_with_its_line_instead_of_hanging(lab, world):
     assert Verdict.of(error).place in (line_of(methods, "while not self.flag"), line_of(methods, "pass"))
 
 
+@pytest.mark.slow
 def test_a_busy_wait_lets_other_threads_of_the_host_go_on(lab, world):
     cluster = lab(
         BASE
@@ -234,6 +237,7 @@ def test_a_busy_wait_lets_other_threads_of_the_host_go_on(lab, world):
     assert 0.01 <= cluster.server(0).call("go") < 0.1
 
 
+@pytest.mark.slow
 def test_a_thread_that_dies_fails_the_test_with_file_and_line(lab, world):
     methods = """
     def go(self):
@@ -286,6 +290,7 @@ def test_a_call_that_waits_for_the_constructor_says_so(lab, world):
         cluster.server(0).call("go")
 
 
+@pytest.mark.slow
 def test_a_slow_handler_is_slow_in_virtual_time(lab, world):
     cluster = lab(
         BASE
@@ -334,6 +339,7 @@ def test_what_the_standard_library_does_not_do_is_no_task_of_the_servers_author(
     assert_breaks(Verdict.of(error), THREADS_SURVIVE, 0, thread="test calls go", type="NotImplementedError")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("clock", ["virtual", "real"])
 def test_a_server_whose_constructor_is_not_implemented_yet_is_no_riddle(lab, clock):
     snippet = BASE.replace("        self.flag = False\n", "        raise NotImplementedError\n")

@@ -10,6 +10,8 @@ from tests.harness.conftest import PROGRAMS, SNIPPET
 from tests.harness.labrpc.virtual import module_state
 from tests.harness.labrpc.virtual.module_state import CONTAINERS, LIBRARY_OBJECTS, PLACES
 
+pytestmark = pytest.mark.slow
+
 SERVER = """
 class Server:
     def __init__(self, ends, me, persister):

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import pytest
+
 HASHES = """
     import enum
 
@@ -20,6 +22,7 @@ HASHES = """
 """
 
 
+@pytest.mark.slow
 def test_each_incarnation_of_each_server_has_hashes_of_its_own(lab, world):
     cluster = lab(HASHES, world=world)
     seen = [cluster.server(0).call("hashes"), cluster.server(1).call("hashes")]

@@ -37,6 +37,7 @@ def test_an_interrupt_during_the_collection_leaves_no_run_open():
     assert gc.isenabled()
 
 
+@pytest.mark.slow
 def test_a_run_closes_a_simulator_that_has_no_cluster():
     outer = Run(1)
     outer.world()
@@ -47,6 +48,7 @@ def test_a_run_closes_a_simulator_that_has_no_cluster():
     assert gc.isenabled()
 
 
+@pytest.mark.slow
 def test_frozen_garbage_is_collected_once_memory_has_grown(monkeypatch):
     monkeypatch.setattr(interpreter_state, "_LOOKS_AT_ALL_EACH_S", -1.0)
     monkeypatch.setattr(interpreter_state._Before, "blocks", 1000)

@@ -84,6 +84,7 @@ def test_an_ordinary_habit_costs_no_import_at_each_boot(tmp_path, habit):
     assert boot_again_and_again(tmp_path, source) == ([True] * BOOTS, KEPT)
 
 
+@pytest.mark.slow
 def test_each_boot_has_a_new_event_loop(tmp_path):
     source = "import asyncio\nfrom labrpc import host_loop\n"
     call = "raft.host_loop().call_soon_threadsafe(host.apply, 1)"

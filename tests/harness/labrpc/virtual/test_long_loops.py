@@ -8,6 +8,8 @@ from labrpc.base.code_rules import NO_SPIN
 from labrpc.errors import CodeFault
 from labrpc.virtual import scheduler
 
+pytestmark = pytest.mark.slow
+
 SERVER = """
 import array, io
 class Server:

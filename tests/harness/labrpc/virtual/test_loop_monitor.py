@@ -8,6 +8,8 @@ from labrpc.errors import CodeFault
 from labrpc.wire.journal import Reported
 from tests.harness.conftest import FixedDisturbance, header_line
 
+pytestmark = pytest.mark.slow
+
 SERVER = """
 import asyncio, concurrent.futures, logging
 from labrpc import host_loop

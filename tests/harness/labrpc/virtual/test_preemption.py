@@ -42,17 +42,19 @@ def failures(solution: Path | None, disturbance: FixedDisturbance) -> list[str]:
     return verdicts
 
 
-@pytest.mark.exhaustive
+@pytest.mark.weekly
 def test_a_vote_handler_without_its_lock_votes_twice_under_preemption(lockless):
     found = failures(lockless, FixedDisturbance(20, 5_000_000))
     assert len(found) >= 3
     assert any("at most one vote per term" in verdict for verdict in found)
 
 
+@pytest.mark.slow
 def test_without_preemption_the_same_handler_passes(lockless):
     assert failures(lockless, FixedDisturbance()) == []
 
 
+@pytest.mark.slow
 def test_under_the_same_preemption_the_reference_passes():
     assert failures(None, FixedDisturbance(20, 5_000_000)) == []
 

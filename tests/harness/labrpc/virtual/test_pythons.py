@@ -1,4 +1,4 @@
-"""A seed gives the same run with every hash seed, in one process or in several. `make pythons` compares Pythons."""
+"""A seed gives the same run with every hash seed, in one process or in several. pythons.py compares Pythons."""
 
 import sys
 
@@ -13,6 +13,7 @@ def test_the_seeds_cover_all_schedules():
     assert {Disturbance(Streams(seed)).schedule for seed in pythons.SEEDS} == {"uniform", "swarm", "pct"}
 
 
+@pytest.mark.slow
 def test_runs_are_equal_in_child_processes_and_with_every_hash_seed():
     first, *others = (
         pythons.journal_hashes(sys.executable, *pythons.ALL_SCHEDULES, f"--servers={servers}", hash_seed=str(number))

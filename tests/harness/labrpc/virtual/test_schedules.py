@@ -112,6 +112,7 @@ def many_draws_of_swarm() -> list[Disturbance]:
     return [Disturbance(Streams(seed), "swarm") for seed in range(3000)]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("figures", WORST.values(), ids=WORST.keys())
 def test_a_put_still_succeeds_under_the_worst_draw_of_swarm(figures):
     for name, worst in figures.items():
@@ -161,7 +162,7 @@ def test_an_unknown_schedule_is_an_error():
 # ------------------------------------------------------------------ the same run, recorded and in both worlds
 
 
-@pytest.mark.exhaustive(but=["none"])
+@pytest.mark.slow
 @pytest.mark.parametrize("schedule", SCHEDULES)
 def test_a_run_is_the_same_in_child_processes_and_from_its_record(schedule):
     for seed in (2, 5, 7):
@@ -182,6 +183,7 @@ def recorded_run(seed: int, schedule: str) -> tuple[str, list[Decision], list[st
     return lived(seed, schedule, Plan(recorded=True))
 
 
+@pytest.mark.slow
 def test_none_never_preempts_and_the_others_do():
     kinds = {
         schedule: {origin_of(each.stream).kind for seed in range(10) for each in recorded_run(seed, schedule)[1]}
@@ -193,6 +195,7 @@ def test_none_never_preempts_and_the_others_do():
     assert kinds["pct"] >= {"stall", "turn"}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("schedule", ROUGH)
 def test_stalls_take_at_most_a_fifth_of_the_time_and_50_ms_in_a_burst(schedule):
     for seed in range(4):
@@ -207,6 +210,7 @@ def test_stalls_take_at_most_a_fifth_of_the_time_and_50_ms_in_a_burst(schedule):
             assert length <= STALL_CREDIT_NS + last[host] // STALL_SHARE + 5 * MS, (seed, host)
 
 
+@pytest.mark.slow
 def test_the_record_of_pct_names_the_threads_that_yield_and_overtake():
     texts = [text for seed in range(4) for text in recorded_run(seed, "pct")[2]]
     assert any('thread "' in text and " gives way to one of higher priority at raft/" in text for text in texts)

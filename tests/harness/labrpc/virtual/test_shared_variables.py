@@ -8,6 +8,8 @@ import pytest
 
 from tests.harness.own_pytest import run_in_process
 
+pytestmark = pytest.mark.slow
+
 COUNTER = """
 import threading
 

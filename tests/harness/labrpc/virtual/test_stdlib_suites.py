@@ -115,6 +115,7 @@ def is_applicable(name: str, case: str) -> bool:
 
 
 # The other cases are not collected, because their skips would bury those that an installation could prevent.
+@pytest.mark.slow
 @pytest.mark.parametrize(("name", "case"), [each for each in all_cases() if is_applicable(*each)])
 def test_cpython_case_passes_on_a_host_under_preemption(name: str, case: str) -> None:
     for seed in range(min(SEEDS, LONG_CASES.get(case, SEEDS))):

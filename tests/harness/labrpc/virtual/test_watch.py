@@ -5,7 +5,6 @@ from __future__ import annotations
 import textwrap
 
 import pytest
-from tester.failures.evidence import Evidence as OldEvidence
 
 from labrpc.base.code_rules import FIGURE_2
 from labrpc.errors import CodeFault
@@ -147,6 +146,7 @@ BREACHES = {  # name -> (statements, of which the last is at fault; variable; ol
 }  # fmt: skip
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", BREACHES)
 def test_a_breach_is_reported_once_with_its_line(acted, name):
     statements, variable, old, new = BREACHES[name]
@@ -193,12 +193,14 @@ LEGAL = {
 }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", LEGAL)
 def test_what_is_no_breach(acted, name):
     run, _ = acted(f"{LEGAL[name]}\ntime.sleep(0.1); Machine(self).last_applied = 0")
     assert [each.place for each in run.breaches] == [place(len(LEGAL[name].splitlines()) + 1)]
 
 
+@pytest.mark.slow
 def test_other_tasks_see_a_value_at_an_await(acted):
     run, _ = acted(
         "async def f(): self.commit_index = 2; await asyncio.sleep(0); self.commit_index = 5\nasyncio.run(f())"
@@ -206,6 +208,7 @@ def test_other_tasks_see_a_value_at_an_await(acted):
     assert [each.place for each in run.breaches] == [place(1)]
 
 
+@pytest.mark.slow
 def test_the_watch_calls_no_code_under_test(acted):
     run, calls = acted(
         "del self.current_term; guarded = Guarded(); "
@@ -215,6 +218,7 @@ def test_the_watch_calls_no_code_under_test(acted):
     assert ([each.place for each in run.breaches], calls) == ([f"watched.py:{setter}"], 0)
 
 
+@pytest.mark.slow
 def test_the_watch_changes_no_run_and_no_depth_of_recursion(acted, monkeypatch):
     watched, depth = acted("return self.deepest()")
     monkeypatch.setattr(bundle, "watch_assignments", lambda tree: tree)
@@ -225,6 +229,7 @@ def test_the_watch_changes_no_run_and_no_depth_of_recursion(acted, monkeypatch):
     assert (watched.journal_hash, depth) == (plain.journal_hash, plain_depth)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("sandbox", [False, True])
 def test_processes_report_the_same(acted, sandbox):
     statements = "self.voted_for = 'a'; self.voted_for = None\nself.commit_index = 0"
@@ -233,6 +238,7 @@ def test_processes_report_the_same(acted, sandbox):
     assert (processes.breaches, processes.journal_hash) == (threads.breaches, threads.journal_hash)
 
 
+@pytest.mark.slow
 def test_a_breach_comes_before_the_failure_that_follows_it(acted):
     with pytest.raises(CodeFault):
         acted("self.voted_for = 0; self.voted_for = 1; assert False")
@@ -250,6 +256,7 @@ def test_a_breach_can_be_a_failure(acted):
     )
 
 
+@pytest.mark.slow
 def test_a_line_that_keeps_breaking_an_invariant_warns_once_and_stays_within_the_sandboxs_bounds(acted):
     run, _ = acted("self.commit_index = 9999\nfor _ in range(1100): self.commit_index -= 1; time.sleep(0.001)")
     reports = [event for event in run.clusters[0].journal if isinstance(event, Reported) and event.host == "0"]
@@ -262,4 +269,3 @@ def test_a_breach_is_the_first_clue(acted):
     [clue] = Report.of(evidence).causes.clues
     assert (breach.hosts, clue.hosts, clue.place) == (("0",), ("1",), breach.place), "the clue is the latest breach"
     assert flattened(report_text(Report.of(evidence), place="")).count("which Figure 2 does not allow") == 1
-    assert OldEvidence(run, evidence.error, "test").report(place="") == report_text(Report.of(evidence), place="")

@@ -58,6 +58,7 @@ def test_sleeping_costs_no_wall_time(lab):
     assert time.perf_counter() - began < 60
 
 
+@pytest.mark.slow
 def test_a_seed_repeats_the_run_and_another_seed_does_not(lab, world):
     def journal_hash(seed: int, world: str) -> str:
         cluster = lab(SERVER, servers=3, world=world, seed=seed, reliable=False, latency=None)
@@ -146,6 +147,7 @@ def test_a_call_returns_the_reply_after_the_latency_both_ways(lab, world):
     assert 0.015 <= cluster.now <= 0.03
 
 
+@pytest.mark.slow
 def test_a_cut_server_reaches_nobody_and_calls_return_none(lab, world):
     cluster = lab(SERVER, servers=3, world=world)
     cluster.network.disconnect(1)
@@ -183,6 +185,7 @@ def test_a_message_in_flight_is_lost_when_its_link_is_cut(lab):
     assert [event.reason for event in cluster.journal if isinstance(event, Dropped)] == ["cut while in flight"]
 
 
+@pytest.mark.slow
 def test_an_unreliable_network_loses_some_calls_and_every_call_returns(lab, world):
     cluster = lab(SERVER, world=world, reliable=False)
     answers = cluster.server(0).call("ask_many", 1, 100)
@@ -316,6 +319,7 @@ def test_faults_are_journaled(lab):
     assert kinds == [("disconnect", "1"), ("unreliable", "")]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("statement", "line"),
     [
@@ -353,6 +357,7 @@ def test_cost_grows_with_events_and_not_with_virtual_time(lab):
 # ------------------------------------------------------------------ Raft on it
 
 
+@pytest.mark.slow
 def test_each_decision_can_be_overridden_separately():
     """Delaying one message by an override changes no earlier decision."""
 

@@ -38,6 +38,7 @@ def spin(lab, monkeypatch):
     busy_threads.busy_listeners.remove(notes.append)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("call", "shown_call"),
     [

@@ -144,6 +144,7 @@ def test_the_error_names_the_place(value: object, place: str) -> None:
     assert str(caught.value).startswith(f"cannot encode {place}: ")
 
 
+@pytest.mark.slow
 @given(values, st.randoms(use_true_random=False))
 def test_one_bad_part_anywhere_is_found_and_named(value: Any, random: Any) -> None:
     bad = BAD
@@ -232,6 +233,7 @@ def read_both_ways(data: bytes) -> None:
             read(data)
 
 
+@pytest.mark.slow
 @given(st.binary(max_size=80))
 @settings(max_examples=250)
 @example(b"")
@@ -245,12 +247,14 @@ def test_random_bytes_give_a_value_or_a_codec_error(data: bytes) -> None:
     read_both_ways(data)
 
 
+@pytest.mark.slow
 @given(st.integers(-128, 127), odd_contents)
 @settings(max_examples=250)
 def test_extensions_with_odd_contents_give_a_value_or_a_codec_error(code: int, content: bytes) -> None:
     read_both_ways(extension(code, content))
 
 
+@pytest.mark.slow
 @given(values, st.data())
 @settings(max_examples=250)
 def test_a_flipped_bit_gives_a_value_or_a_codec_error(value: Any, data: Any) -> None:
@@ -261,6 +265,7 @@ def test_a_flipped_bit_gives_a_value_or_a_codec_error(value: Any, data: Any) -> 
     read_both_ways(bytes(damaged))
 
 
+@pytest.mark.slow
 @given(values)
 @settings(max_examples=50)
 def test_bytes_that_are_cut_short_or_too_long_are_an_error(value: Any) -> None:

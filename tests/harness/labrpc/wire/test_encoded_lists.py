@@ -22,6 +22,7 @@ def on_host(monkeypatch):
     return encode_there
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("length", "changes"), [(90, 300), (65_530, 10)])
 def test_a_list_of_bytes_is_encoded_as_outside_hosts(on_host, length, changes):
     draw, log = random.Random(1), [b"%d" % number for number in range(length)]

@@ -102,6 +102,7 @@ def test_the_examples_are_of_every_kind() -> None:
     assert set(kinds) == public - {Event, Journal, journal_module.OUTPUT, UNHASHED, VERSION}
 
 
+@pytest.mark.slow
 @given(st.lists(events, max_size=20), st.sampled_from(SPILLS))
 def test_events_come_back_in_order_and_unchanged(contents: list[Any], spill_bytes: int) -> None:
     journal = journal_of(contents, spill_bytes=spill_bytes)
@@ -183,6 +184,7 @@ def test_close_frees_the_file_and_twice_is_fine() -> None:
 # ------------------------------------------------------------------ the hash
 
 
+@pytest.mark.slow
 @given(st.lists(events, max_size=20), st.sampled_from(SPILLS))
 def test_the_hash_does_not_depend_on_spilling(contents: list[Any], spill_bytes: int) -> None:
     journal = journal_of(contents, spill_bytes=spill_bytes)
@@ -190,6 +192,7 @@ def test_the_hash_does_not_depend_on_spilling(contents: list[Any], spill_bytes: 
     journal.close()
 
 
+@pytest.mark.slow
 @given(st.lists(events, max_size=20), st.lists(st.tuples(st.integers(0, 20), events), max_size=5))
 def test_the_hash_does_not_depend_on_output_notes_and_diagnoses(
     contents: list[Any], more: list[tuple[int, Any]]
@@ -247,6 +250,7 @@ def test_the_hash_is_the_same_on_every_machine() -> None:
 # ------------------------------------------------------------------ files
 
 
+@pytest.mark.slow
 @given(st.lists(events, max_size=20), st.sampled_from(SPILLS))
 def test_what_is_written_is_read_back(contents: list[Any], spill_bytes: int) -> None:
     journal = journal_of(contents, spill_bytes=spill_bytes)
@@ -356,6 +360,7 @@ def test_garbage_is_an_error_that_says_where(garbage: bytes) -> None:
         assert type(caught.value) is ValueError
 
 
+@pytest.mark.slow
 @given(st.binary(max_size=60), st.integers(0, 2))
 def test_any_other_bytes_give_a_journal_or_a_value_error(garbage: bytes, before: int) -> None:
     data = unended(journal_of(EVENTS[:before])) + garbage
@@ -366,6 +371,7 @@ def test_any_other_bytes_give_a_journal_or_a_value_error(garbage: bytes, before:
     assert list(journal)[:before] == EVENTS[:before]
 
 
+@pytest.mark.slow
 @given(st.integers(0, 10_000), st.integers(0, 7))
 def test_a_flipped_bit_gives_a_journal_or_a_value_error(place: int, bit: int) -> None:
     data = bytearray(written(journal_of(EVENTS)))

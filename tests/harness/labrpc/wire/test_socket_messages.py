@@ -15,6 +15,7 @@ from labrpc.wire.socket_messages import Splitter, frame, read, read_async, recei
 MESSAGES = [b"", b"a", b"bc" * 1000, b"", b"\x00" * 5, b"d" * 70_000]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("longest", [1, 3, 4, 5, 1000, 1 << 20])
 def test_a_stream_in_pieces_of_any_length_is_cut_into_its_messages(longest):
     stream = b"".join(map(frame, MESSAGES))

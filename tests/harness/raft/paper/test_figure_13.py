@@ -25,6 +25,7 @@ def installed(index: int, included_term: int, data: bytes = b"state") -> ApplyMs
     return ApplyMsg(snapshot_valid=True, snapshot=data, snapshot_index=index, snapshot_term=included_term)
 
 
+@pytest.mark.slow
 def test_a_snapshot_of_an_older_term_is_refused(bench: Bench) -> None:
     """Fig. 13, receiver 1: the reply has the newer term, and nothing changes."""
     server = bench()

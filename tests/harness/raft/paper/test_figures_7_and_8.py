@@ -4,9 +4,13 @@ from __future__ import annotations
 
 from pathlib import Path
 
+import pytest
+
 from tests.harness.raft.paper.lone_server import Bench, entries, terms
 from tests.harness.raft.paper.stage import Stage
 from tests.harness.raft.paper.story import compare_with_golden
+
+pytestmark = pytest.mark.slow
 
 HERE = Path(__file__).parent
 

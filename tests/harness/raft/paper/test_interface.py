@@ -108,6 +108,7 @@ def test_commands_may_be_any_value_that_can_travel(bench: Bench) -> None:
     assert [command for _, command in commands(server.applied)] == values
 
 
+@pytest.mark.slow
 def test_more_than_one_message_full_of_entries_is_replicated(bench: Bench) -> None:
     """§5.3: a follower that lacks thousands of entries gets them all, in several messages."""
     server = bench(servers=3)

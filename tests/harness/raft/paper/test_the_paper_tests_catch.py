@@ -30,6 +30,8 @@ from tests.harness.raft.paper import (
 from tests.harness.raft.paper.lone_server import PROGRAMS, Bench, entries, heartbeat
 from tests.harness.solutions import plant
 
+pytestmark = pytest.mark.slow
+
 
 @dataclass(frozen=True)
 class Catch:

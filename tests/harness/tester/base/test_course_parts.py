@@ -96,6 +96,7 @@ def test_pytest_finds_the_course_above_it_only_if_that_has_tests(course):
 # ------------------------------------------------------------------ grading
 
 
+@pytest.mark.slow
 def test_only_the_packages_of_a_submission_are_taken_whatever_it_declares(course, tmp_path):
     handed_in = shutil.copytree(course, tmp_path / "ann")
     change(handed_in / "course.toml", '["quorum"]', '["quorum", "extra"]')
@@ -104,6 +105,7 @@ def test_only_the_packages_of_a_submission_are_taken_whatever_it_declares(course
     assert list(take_folder(handed_in, parts=["7A"]).files) == [CODE]
 
 
+@pytest.mark.slow
 def test_the_fingerprint_covers_the_courses_tests_but_not_its_solution(course):
     def fingerprint() -> str:
         code_fingerprint.forget()
@@ -117,6 +119,7 @@ def test_the_fingerprint_covers_the_courses_tests_but_not_its_solution(course):
     assert fingerprint() != first
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("course_first", [True, False])
 def test_the_fingerprint_follows_the_course_in_use(course, course_first):
     change(course / TESTS, "class Register", "import tester.instructor.similar.fingerprints\nclass Register")
@@ -128,6 +131,7 @@ def test_the_fingerprint_follows_the_course_in_use(course, course_first):
     assert found[0].isdisjoint(found[1])
 
 
+@pytest.mark.slow
 def test_a_courses_reference_stands_on_the_labs_but_a_submission_stands_alone(course, tmp_path, monkeypatch):
     change(course / CODE, "import threading", "import threading\nimport raft")
     monkeypatch.syspath_prepend(course)
@@ -138,6 +142,7 @@ def test_a_courses_reference_stands_on_the_labs_but_a_submission_stands_alone(co
         assert isinstance(error_of(tmp_path / name), AssertionError), name
 
 
+@pytest.mark.slow
 def test_a_timeout_that_the_test_does_not_catch_is_the_solutions_failure(course):
     change(course / CODE, "return newest[2]", "raise TimeoutError")
     use_course(course / "course.toml")
@@ -146,6 +151,7 @@ def test_a_timeout_that_the_test_does_not_catch_is_the_solutions_failure(course)
     assert isinstance(error, TimeoutError)
 
 
+@pytest.mark.slow
 def test_a_class_outside_the_packages_is_the_tests_mistake(course):
     change(course / TESTS, "quorum:Client", "qourum:Client")
     use_course(course / "course.toml")
@@ -166,6 +172,7 @@ def test_students_get_the_skeleton_and_the_tests(course):
     assert [word for word in ("_ask_majority", "SOLUTION", "disk.save") if word in skeleton] == []
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("file", "before", "after", "complaint"),
     [
@@ -195,6 +202,7 @@ def test_a_part_that_cannot_be_released_safely_is_an_error(course, file, before,
         checked_tree(ROOT, course / "course.toml")
 
 
+@pytest.mark.slow
 def test_an_update_renews_the_courses_part_or_leaves_it_alone(course):
     quiet, lab = Console(quiet=True), course / "lab"
     write_release(quiet, out=lab, force=False, git=False, course=course / "course.toml")
@@ -214,7 +222,7 @@ def test_an_update_renews_the_courses_part_or_leaves_it_alone(course):
 # ------------------------------------------------------------------ a part of the lab itself
 
 
-@pytest.mark.exhaustive
+@pytest.mark.weekly
 def test_a_part_of_the_lab_is_one_entry_and_its_own_files(course, tmp_path):
     tree = checkout(tmp_path / "project", "raftlab", "tester", "tests")
     for name in ("LICENSE", "constraints.txt"):

@@ -65,6 +65,7 @@ def smallest(open_in_browser, tmp_path) -> Any:
     return page
 
 
+@pytest.mark.slow
 def test_a_page_of_its_own_zooms_and_stays_within_its_span(smallest):
     smallest.click("#zoom-in")
     assert smallest.evaluate("[view.from, view.to]") == [15, 75]
@@ -78,6 +79,7 @@ def test_a_page_of_its_own_zooms_and_stays_within_its_span(smallest):
     assert smallest.evaluate("[view.from, view.to]") == [0, 90]
 
 
+@pytest.mark.slow
 def test_linearization_points_are_in_order_and_before_what_is_left_out(smallest):
     def points(placed: list[int], begin: list[int], end: list[int]) -> list[float]:
         return smallest.evaluate("(given) => [...linearizationPoints(...given, 100)]", [placed, begin, end])

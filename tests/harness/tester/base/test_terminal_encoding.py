@@ -40,7 +40,7 @@ def folder(tmp_path_factory) -> Path:
     return folder
 
 
-@pytest.mark.exhaustive(but=["cp1252"])
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("encoding", "command"),
     [
@@ -63,6 +63,7 @@ def test_every_line_is_there_and_its_columns_are_where_they_were(folder, encodin
         assert all(after in "|-+<>#!xo" for after in shapes), other
 
 
+@pytest.mark.slow
 def test_a_verdict_names_its_section(folder):
     code, lines = run(folder, "ascii", "tester", "failures")
     assert code == 1
@@ -99,6 +100,7 @@ def test_what_the_encoding_has_is_shown():
     assert "§ é … ─".encode("cp1252", "raftlab.similar").decode("cp1252") == "§ é … -"
 
 
+@pytest.mark.slow
 def test_json_keeps_every_character(tmp_path):
     history = ROOT / "tests" / "harness" / "tester" / "histories" / "data" / "kv.jsonl"
     _, lines = run(tmp_path, "ascii", "tester", "check-history", str(history), "--json", "--html", "é.html")

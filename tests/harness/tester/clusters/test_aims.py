@@ -15,6 +15,7 @@ from tester.clusters.situations.holds import each_place
 from tester.clusters.situations.situation import situation
 from tester.clusters.situations.stage import HOLD, NotReached, replies
 from tester.judge.trace.raft_exchanges import APPEND
+from tests.harness.marks import weekly
 from tests.harness.solutions import attempt, plant, plant_mutant
 from tests.harness.tester.clusters.test_situations import RAFT_SCRIPTS, RAFTS, play
 from tests.harness.verdicts import golden
@@ -29,7 +30,7 @@ DESIGNS = (
 )
 
 
-@pytest.fixture(params=[0.05, None], ids=["50ms", "no timeout"])
+@pytest.fixture(params=[0.05, *weekly(None)], ids=["50ms", "no timeout"])
 def rpc_timeout(request, monkeypatch):
     """Replaces the timeout of every call between Raft servers."""
     call = Host.call
@@ -60,8 +61,7 @@ def missed_aims(scripts, solution, part="2D", **options):
     return "\n".join(lines) or "every aim is reached"
 
 
-@pytest.mark.matrix
-@pytest.mark.exhaustive(but=["50ms-go-shaped", "50ms-reference"])
+@pytest.mark.slow
 @pytest.mark.parametrize("design", DESIGNS)
 @pytest.mark.usefixtures("rpc_timeout")
 def test_the_situations_miss_only_the_listed_aims(tmp_path, design):
@@ -79,6 +79,7 @@ SCRIPT_BY_MUTANT = {
 }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("mutant", SCRIPT_BY_MUTANT)
 @pytest.mark.usefixtures("rpc_timeout")
 def test_a_mutant_does_harm_with_every_seed(tmp_path, mutant):
@@ -89,6 +90,7 @@ def test_a_mutant_does_harm_with_every_seed(tmp_path, mutant):
         assert RULES[Verdict.of(caught.value).rule].shows != "risk"
 
 
+@pytest.mark.slow
 def test_two_attempts_that_share_a_temporary_file_fail_with_every_seed(tmp_path):
     solution = plant_mutant("shared-temporary-file-and-ignored-errors", tmp_path)
     for seed in range(1, 6):

@@ -19,6 +19,7 @@ from tester.porcupine import KvOutput, Operation
 from tests.harness.verdicts import assert_breaks, breaks, golden_error
 
 
+@pytest.mark.slow
 def test_a_refused_put_names_the_server_that_gave_its_version():
     with ReplicatedKVCluster(Run(1), 3) as cluster:
         leader, clerk, rival = cluster.one_leader(), cluster.clerk(), cluster.clerk()
@@ -54,6 +55,7 @@ def test_an_operation_that_has_not_returned_can_be_blamed():
             clerk.demand(waiting.done, "expected an answer")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "hinder",
     [
@@ -75,6 +77,7 @@ def test_a_clerk_that_the_test_hinders_is_not_blamed_for_another_clerks_hang(hin
     assert_breaks(Verdict.of(caught.value), CALLS_RETURN, hanging.name)
 
 
+@pytest.mark.slow
 def test_two_conflicting_puts_of_one_clerk_are_told_apart():
     with ReplicatedKVCluster(Run(1), 3) as cluster:
         clerk = cluster.clerk()
@@ -101,6 +104,7 @@ def test_a_wrong_refusal_is_blamed_and_not_the_get_that_shows_it():
             cluster.assert_linearizable()
 
 
+@pytest.mark.slow
 def test_a_read_skew_is_blamed_on_the_get_that_misses_the_commit():
     with TxnCluster(Run(1)) as cluster:
         writer, reader = cluster.clerk(), cluster.clerk()
@@ -113,6 +117,7 @@ def test_a_read_skew_is_blamed_on_the_get_that_misses_the_commit():
             cluster.assert_linearizable()
 
 
+@pytest.mark.slow
 def test_a_commit_must_not_return_the_result_of_a_put(monkeypatch):
     with TxnCluster(Run(1)) as cluster:
         clerk = cluster.clerk()

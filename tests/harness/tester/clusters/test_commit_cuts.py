@@ -17,6 +17,8 @@ from tester.judge.graded_rules import COMMITS_IN_TIME
 from tests.harness.conftest import ROOT
 from tests.harness.solutions import NOT_OF_THE_LAB, attempt, plant_mutant
 
+pytestmark = pytest.mark.slow
+
 
 def textbook(folder, *changes):
     replacements = [Replacement("txnkv/clerk.py", *change) for change in changes]
@@ -96,7 +98,6 @@ def test_a_commit_that_does_not_wait_for_an_answer_is_named(tmp_path):
     assert Verdict.of(caught.value).breaks(SUBJECT_OCCURS)
 
 
-@pytest.mark.exhaustive(but=["participant-locks-stay-behind-test_shards_move_while_locked"])
 @pytest.mark.parametrize(
     ("mutant", "test"),
     [

@@ -14,6 +14,8 @@ from tester.judge.following import KEEPS_ACKNOWLEDGED, KEEPS_ITS_LOG
 from tests.harness.conftest import ROOT
 from tests.harness.solutions import NOT_OF_THE_LAB, attempt, plant_mutant
 
+pytestmark = pytest.mark.slow
+
 
 def changed_design(folder, *edits):
     changes = [Replacement("raft/raft.py", *edit) for edit in edits]

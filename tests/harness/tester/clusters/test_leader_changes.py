@@ -18,6 +18,8 @@ from tester.instructor.planted_changes import ChangedSolution
 from tests.harness.conftest import ROOT
 from tests.harness.solutions import attempt
 
+pytestmark = pytest.mark.slow
+
 
 def old_and_new(run: Run) -> None:
     with contextlib.closing(run):
@@ -29,7 +31,6 @@ def early(run: Run) -> None:
         LeaderChanges(functools.partial(ReplicatedKVCluster, run), servers=3).read_after_early_elections()
 
 
-@pytest.mark.exhaustive(but=["lease-counted-from-the-reply-early"])
 @pytest.mark.parametrize(
     ("name", "script"),
     [

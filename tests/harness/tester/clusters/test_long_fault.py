@@ -25,6 +25,7 @@ class Server:
 """
 
 
+@pytest.mark.slow
 def test_calls_and_waits_for_a_lock_may_last_as_long_as_the_fault(lab, world):
     cluster = lab(SERVER, world=world)
     with long_fault(cluster, "waits"):
@@ -67,8 +68,7 @@ MISTAKES = {
 }
 
 
-@pytest.mark.matrix
-@pytest.mark.exhaustive(but=["lock-expires-after-20-seconds"])
+@pytest.mark.slow
 @pytest.mark.parametrize("mutant", MISTAKES)
 def test_a_timeout_of_20_seconds_is_caught(tmp_path, mutant):
     test, rule = MISTAKES[mutant]

@@ -35,11 +35,13 @@ def first_failure(solution, tests) -> str:
     return ""
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", [each.name for each in mutants.load_all(ROOT / mutants.FOLDER) if each.part == "1A"])
 def test_a_mistake_is_caught(tmp_path, name):
     assert first_failure(plant_mutant(name, tmp_path), graded_tests("1A"))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("name", "clue"),
     [
@@ -69,6 +71,7 @@ def test_what_is_wrong_with_an_output(outputs, rule):
     assert (found and found.rule) == (rule and rule.name)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("file", "before", "after", "verdict"),
     [
@@ -87,6 +90,7 @@ def test_the_conventions_of_other_projects_do_not_apply(tmp_path, file, before, 
         assert verdict in str(made.error)
 
 
+@pytest.mark.slow
 def test_a_report_says_which_job_has_failed(tmp_path):
     solution = plant_mutant("no-inputs-no-reduce-phase", tmp_path)
     with attempt(graded_test("test_word_count"), Run(1, Options(solution=solution))) as made:
@@ -95,6 +99,7 @@ def test_a_report_says_which_job_has_failed(tmp_path):
     assert report.facts["stage"] == "in job 2 of the test, with no input files and 3 reduce tasks"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("test", "rule"), [("test_no_task_twice", "workers-pause"), ("test_nobody_leaves_early", None)]
 )

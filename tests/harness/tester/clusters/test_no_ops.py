@@ -16,6 +16,8 @@ from tests.harness.tester.clusters.test_service_situations import CHANGES, SITUA
 from tests.harness.tester.clusters.test_situations import OMISSIONS, RAFT_SCRIPTS, RAFTS, go_shaped, play
 from tests.harness.verdicts import golden
 
+pytestmark = pytest.mark.slow
+
 NO_OP = "self.log.append(LogEntry(self.current_term, None))"
 GO_SHAPED_WINS = "self.next_index = [self.last() + 1] * len(self.peers)"
 REFERENCE_WINS = "self._send_now_locked()  # heartbeats at once"
@@ -87,7 +89,7 @@ def test_part_2b_catches_figure_8_behind_a_no_op(tmp_path, seed):
 # ------------------------------------------------------------------ situations
 
 
-@pytest.mark.exhaustive
+@pytest.mark.weekly
 def test_the_situations_reach_their_aims(tmp_path):
     solution = plant(RAFTS["no-op"], tmp_path)
     assert missed_aims(RAFT_SCRIPTS, solution, after_a_test=True) == "every aim is reached"

@@ -157,7 +157,7 @@ def build(shop):
         each.discard()
 
 
-@pytest.mark.exhaustive(but=["processes-real"])
+@pytest.mark.slow
 @pytest.mark.parametrize("clock", ["virtual", "real"])
 def test_groups_disks_and_libraries_work_in_every_world(shop, build, clock, world):
     options = {"world": {"clock": clock, "servers": world}, "imports": ("shop_clock",)}
@@ -172,6 +172,7 @@ def test_groups_disks_and_libraries_work_in_every_world(shop, build, clock, worl
     assert cluster.server(0).call_in("shop_clock", "name") == "shop_clock"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("packages", [(), ("shop_clock",)], ids=["library", "under test"])
 def test_a_package_has_the_hosts_clock(shop, build, packages):
     cluster = build(shop.Node, packages=packages)
@@ -187,7 +188,7 @@ def test_a_long_wait_for_a_lock_is_only_a_warning(shop, build):
     assert any("has waited 2 s for" in warning for warning in cluster.run.warnings)
 
 
-@pytest.mark.exhaustive
+@pytest.mark.weekly
 def test_each_case_of_a_test_is_kept_and_replayed_apart(tmp_path):
     source = """
         import pytest
@@ -228,7 +229,7 @@ def test_status(own_cluster, lab_run):
 """
 
 
-@pytest.mark.exhaustive
+@pytest.mark.weekly
 def test_a_run_does_not_depend_on_the_classes_of_other_test_files(tmp_path):
     for field in "ab":
         (tmp_path / f"test_{field}.py").write_text(STATUS.format(field=field))
@@ -245,6 +246,7 @@ def test_values_of_sandboxed_hosts_get_marked_classes_only(shop, build, is_sandb
     assert isinstance(fraction, Fraction) is not is_sandboxed
 
 
+@pytest.mark.slow
 def test_a_module_that_is_imported_after_a_change_is_under_test(shop, build):
     (shop.root / "shop" / "late.py").write_text("class Late: ...")
     build("shop.late:Late")
@@ -261,6 +263,7 @@ def test_a_module_that_is_imported_after_a_change_is_under_test(shop, build):
         forget_compiled_code()
 
 
+@pytest.mark.slow
 def test_faults_take_a_named_servers_number_too(shop, build):
     cluster = build({"coordinator": shop.Node, "backup": shop.Node})
     cluster.network.disconnect(1)
@@ -296,6 +299,7 @@ def test_an_operation_without_effect_is_left_out_while_a_later_one_is_under_way(
     cluster.assert_linearizable(Register)
 
 
+@pytest.mark.slow
 def test_a_check_that_runs_out_of_time_accuses_nobody(shop, build):
     class Appends:
         values = ()
@@ -366,6 +370,7 @@ def test_operations_that_overlap_within_one_instant_are_concurrent(shop, build):
     cluster.assert_linearizable(Table)
 
 
+@pytest.mark.slow
 def test_a_failure_is_told_without_a_word_of_raft(shop, build, tmp_path, open_in_browser):
     cluster = build(shop.Node, 2, arguments={"first": 0})
     client = cluster.client(shop.Client)
@@ -413,6 +418,7 @@ def test_misuse_is_named(shop, build, misuse, text):
         misuse(shop, build)
 
 
+@pytest.mark.slow
 def test_settings_are_read_and_a_class_may_stand_in_its_test_file(tmp_path):
     (tmp_path / "pytest.ini").write_text("[pytest]\naddopts = --strict-config\nraftlab_imports = msgspec, pathlib\n")
     (tmp_path / "test_other.py").write_text("def test_other(): pass\n")
@@ -432,7 +438,7 @@ def test_settings_are_read_and_a_class_may_stand_in_its_test_file(tmp_path):
         assert (code, "raftlab: --seed" in printed) == (0, file == "test_node.py"), printed
 
 
-@pytest.mark.exhaustive
+@pytest.mark.weekly
 def test_one_server_of_a_project_is_replayed_alone_in_the_debugger(tmp_path):
     folder = shutil.copytree(DOCS / "examples" / "own_servers", tmp_path / "project")
     replay = "tester replay test_tickets --seed 2 --server 0 --break line=tickets.py:17"

@@ -14,6 +14,8 @@ from tests.harness.tester.clusters.test_aims import missed_aims
 from tests.harness.tester.clusters.test_situations import RAFT_SCRIPTS, RAFTS, play
 from tests.harness.verdicts import golden
 
+pytestmark = pytest.mark.slow
+
 RENAMED = ('"Raft.pre_vote"', '"Raft.poll"'), ("def pre_vote(", "def poll(")
 ENTERS_THE_TERM = "if args.term > self.current_term:\n                self._enter_term_locked(args.term)\n            g"
 IGNORES = "if time.monotonic() < self.heard_leader_at + 0.25: return RequestVoteReply(self.current_term, False)"
@@ -73,7 +75,6 @@ def solution_with(folder, design, *edits):
     return folder
 
 
-@pytest.mark.exhaustive(but=["a flag"])
 @pytest.mark.parametrize("design", DESIGNS)
 def test_the_situations_miss_only_the_listed_aims(tmp_path, design):
     golden(missed_aims(RAFT_SCRIPTS, solution_with(tmp_path, design)))

@@ -13,6 +13,8 @@ from tester.judge.progress import APPLIED_IN_TIME, SAME_TERM
 from tests.harness.solutions import attempt, plant_mutant
 from tests.harness.verdicts import assert_breaks, breaks, golden
 
+pytestmark = pytest.mark.slow
+
 
 def test_a_snapshot_that_a_restart_loses_is_named(tmp_path):
     error = attempt("test_snapshot_init", 1, solution=plant_mutant("installed-snapshot-waits-for-next-save", tmp_path))

@@ -17,6 +17,8 @@ from tests.harness.tester.clusters.test_situations import go_shaped, play
 from tests.harness.tester.judge.test_cost_of_habits import outcome
 from tests.harness.verdicts import breaks
 
+pytestmark = pytest.mark.slow
+
 MUTANTS = [
     ("state-read-without-the-lock", "test_state_while_electing", TRUE_ROLE),
     ("vote-not-repeated-to-the-same-candidate", "test_busy_servers", VOTE_STAYS),
@@ -29,8 +31,7 @@ MUTANTS = [
 ]
 
 
-@pytest.mark.matrix
-@pytest.mark.parametrize("seed", [1, *(pytest.param(seed, marks=pytest.mark.exhaustive) for seed in range(2, 6))])
+@pytest.mark.parametrize("seed", [1, *(pytest.param(seed, marks=pytest.mark.weekly) for seed in range(2, 6))])
 @pytest.mark.parametrize(("mutant", "test", "rule"), MUTANTS, ids=[mutant for mutant, _, _ in MUTANTS])
 def test_a_harmful_violation_fails_with_every_seed(tmp_path, mutant, test, rule, seed):
     broken_rule, _ = outcome(plant_mutant(mutant, tmp_path), test, seed)

@@ -9,6 +9,8 @@ from labrpc.errors import UsageError
 from tester.clusters.raft_cluster import RaftCluster
 from tester.clusters.run import Options, Run
 
+pytestmark = pytest.mark.slow
+
 SILENCE = Rule("silence", "No server sends anything.")
 
 

@@ -28,12 +28,14 @@ def submit_while_cut_off(cluster, cut):
     return waiting
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("cut", CUTS)
 def test_a_leader_without_a_majority_need_not_answer(cut):
     with RSMCluster(Run(1), 3) as cluster:
         assert submit_while_cut_off(cluster, cut).join()[0] in ("OK", "WRONG_LEADER")
 
 
+@pytest.mark.slow
 def test_the_limit_runs_from_the_moment_when_it_has_one_again(tmp_path):
     start = "    def submit(self"
     hangs = "    def submit(self, req):\n        return hang() if 'Dec' in repr(req) else self.real(req)\n\n"
@@ -55,6 +57,7 @@ OBSTACLES = {
 }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("obstacle", OBSTACLES)
 def test_a_clerks_limit_starts_anew_when_the_test_removes_an_obstacle(obstacle):
     begin, end = OBSTACLES[obstacle]
@@ -71,6 +74,7 @@ def test_a_clerks_limit_starts_anew_when_the_test_removes_an_obstacle(obstacle):
         assert cluster.now == pytest.approx(ended + 30, abs=0.01)
 
 
+@pytest.mark.slow
 def test_a_submit_that_is_always_refused_fails_after_ten_seconds(monkeypatch):
     monkeypatch.setattr(RSMServer, "submit_surely", lambda *_: ("WRONG_LEADER", None))
     with RSMCluster(Run(1), 3) as cluster:

@@ -19,6 +19,8 @@ from tests.harness.tester.clusters.test_aims import missed_aims
 from tests.harness.tester.clusters.test_situations import play
 from tests.harness.verdicts import golden
 
+pytestmark = pytest.mark.slow
+
 OF_THE_STORE = (
     submits.replaced_entry,
     submits.own_entry_returns,
@@ -36,8 +38,6 @@ SITUATIONS = [
 STORES = {design.name: design for design in load_all(ROOT) if design.name.startswith(("reference", "store"))}
 
 
-@pytest.mark.matrix
-@pytest.mark.exhaustive(but=["reference", "store-that-polls", "store-with-group-commit"])
 @pytest.mark.parametrize("design", STORES)
 def test_the_situations_miss_only_the_listed_aims(tmp_path, design):
     golden(missed_aims(SITUATIONS, plant(STORES[design], tmp_path), part="4B"))

@@ -36,6 +36,8 @@ from tests.harness.sandboxed import sandboxed_run
 from tests.harness.solutions import attempt, plant_mutant
 from tests.harness.verdicts import assert_breaks, golden
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.mark.parametrize(
     ("mutant", "test", "rule"),
@@ -84,7 +86,6 @@ LATE_DELETE = (
 )
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("delete", "test", "rule"),
     [

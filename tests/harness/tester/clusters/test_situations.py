@@ -25,6 +25,7 @@ from tester.judge.following import KEEPS_ACKNOWLEDGED
 from tester.judge.scope import Scope
 from tester.judge.trace.raft_exchanges import APPEND
 from tests.harness.conftest import ROOT
+from tests.harness.marks import weekly
 from tests.harness.solutions import NOT_OF_THE_LAB, plant, plant_mutant
 
 FILES = votes, answers, logs, commits, snapshots, installs, races
@@ -60,9 +61,8 @@ def test_every_situation_belongs_to_a_graded_test():
     assert {*SITUATIONS, *submits.__all__, *service_races.__all__} <= set(re.findall(r"\.(\w+)", marks))
 
 
-@pytest.mark.matrix(one_in=16)
-@pytest.mark.exhaustive(but=["snapshot-with-entries"])
-@pytest.mark.parametrize("design", RAFTS)
+@pytest.mark.slow
+@pytest.mark.parametrize("design", [*USUAL, *weekly(*(name for name in RAFTS if name not in USUAL))])
 def test_no_correct_design_fails_and_the_usual_ones_get_no_warning(tmp_path, design):
     solution = plant(RAFTS[design], tmp_path)
     warnings = [warning for script in RAFT_SCRIPTS for warning in play(script, solution=solution)[1]]
@@ -177,6 +177,7 @@ OMISSIONS = {
 }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("omission", OMISSIONS)
 def test_an_omitted_condition_fails_with_every_seed(tmp_path, omission):
     script, *edit = OMISSIONS[omission]
@@ -193,6 +194,7 @@ WITHOUT_HARM = {
 }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("omission", [omission for omission in OMISSIONS if omission not in WITHOUT_HARM])
 def test_a_situation_runs_on_until_the_omission_does_harm(tmp_path, omission):
     script, *edit = OMISSIONS[omission]
@@ -201,6 +203,7 @@ def test_a_situation_runs_on_until_the_omission_does_harm(tmp_path, omission):
     assert RULES[Verdict.of(caught.value).rule].shows != "risk"
 
 
+@pytest.mark.slow
 def test_a_voter_may_release_its_lock_after_it_has_entered_the_term_and_compared_the_logs(tmp_path):
     votes_at_once = "            self.voted_for = args.candidate_id\n"
     votes_later = """        with self.mu:
@@ -212,18 +215,21 @@ def test_a_voter_may_release_its_lock_after_it_has_entered_the_term_and_compared
         assert play(races.delayed_voter, seed, solution=solution)[:2] == ("", [])
 
 
+@pytest.mark.slow
 def test_a_follower_may_save_a_snapshot_late_if_its_leader_backs_up_again(tmp_path):
     file = plant_mutant("applier-saves-the-acknowledged-snapshot", tmp_path) / "raft/raft.py"
     file.write_text(file.read_text().replace("max(reply.retry_from, self.match_index[peer] + 1)", "reply.retry_from"))
     assert play(snapshots.restart_after_a_snapshot, solution=tmp_path)[:2] == ("", [])
 
 
+@pytest.mark.slow
 def test_a_leader_that_retries_a_lost_snapshot_without_a_pause_fails_before_the_long_wait(tmp_path):
     solution = plant_mutant("installed-snapshot-waits-for-next-save", tmp_path)
     with pytest.raises(AssertionError, match="since its restart it rejects the entries after that index"):
         play(snapshots.restart_after_a_snapshot, solution=solution)
 
 
+@pytest.mark.slow
 def test_the_save_of_a_resumed_thread_is_probed(tmp_path):
     solution = go_shaped(tmp_path, ("if index <= self.snap_index:", "if False:"))
     with pytest.raises(AssertionError) as caught:
@@ -231,6 +237,7 @@ def test_the_save_of_a_resumed_thread_is_probed(tmp_path):
     assert RULES[Verdict.of(caught.value).rule].kind == "safety"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("script", "edit"),
     [
@@ -248,6 +255,7 @@ def test_a_harmless_departure_gets_a_warning(tmp_path, script, edit):
     assert not missed
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("hint", ["1", "self.last() + 1", "self.current_term", "True", "'ok'"])
 def test_an_added_field_does_not_hide_a_lost_entry(tmp_path, hint):
     reply = "AppendEntriesReply(self.current_term, True"
@@ -257,11 +265,13 @@ def test_an_added_field_does_not_hide_a_lost_entry(tmp_path, hint):
     assert Verdict.of(caught.value).breaks(KEEPS_ACKNOWLEDGED)
 
 
+@pytest.mark.slow
 def test_a_step_that_is_not_reached_costs_nothing():
     script = situation("elects a server without voters")(lambda stage: stage.elect(0, []))
     assert play(script)[:2] == ("server 0 is elected", [])
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", ["old_snapshot", "delayed_leader"])
 def test_processes_give_the_same_run_as_threads(name):
     assert play(SITUATIONS[name], servers="processes") == play(SITUATIONS[name])
@@ -272,6 +282,7 @@ def test_a_server_that_refuses_a_command_costs_nothing():
     assert play(script)[:2] == ("server 0 is still the leader", [])
 
 
+@pytest.mark.slow
 def test_a_server_that_starts_no_election_costs_nothing(tmp_path):
     @situation("asks the leader to become a candidate")
     def script(stage):
@@ -290,10 +301,12 @@ def test_a_delay_that_the_script_may_have_caused_costs_nothing(rule):
     assert play(script)[:2] == ("the servers answer in time", [])
 
 
+@pytest.mark.slow
 def test_no_thread_is_held_on_the_real_clock():
     assert play(races.delayed_leader, clock="real")[0] == "a thread is paused, which needs the virtual clock"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("plan", "is_played"),
     [(Plan(), True), (Plan(calm=True), False), (Plan({SMALL: 1}), False)],
@@ -306,6 +319,7 @@ def test_only_a_shrunk_or_small_run_omits_a_script(plan, is_played):
     assert bool(stages) == is_played
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("treatment", "arrives"), [(HOLD, False), (COPY, True)], ids=["hold", "copy"])
 def test_beyond_the_limit_on_held_messages_only_a_copied_request_arrives(tmp_path, treatment, arrives):
     @situation("holds many requests")

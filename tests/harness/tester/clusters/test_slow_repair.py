@@ -13,6 +13,8 @@ from tester.judge.progress import APPLIED_IN_TIME
 from tests.harness.conftest import ROOT
 from tests.harness.solutions import NOT_OF_THE_LAB, attempt
 
+pytestmark = pytest.mark.slow
+
 [DESIGN] = [design for design in correct_designs.load_all(ROOT) if design.name == "one-step-a-heartbeat"]
 
 BEHIND = 130
@@ -74,13 +76,13 @@ def test_an_old_leader_that_is_elected_again_has_time_to_replicate_its_commands(
     assert attempt("test_rejoin", 2, solution=slow_raft(tmp_path, *STANDS_WHEN_DEPOSED)) is None
 
 
-@pytest.mark.exhaustive
+@pytest.mark.weekly
 @pytest.mark.parametrize("seed", [3, 5])
 def test_a_slow_repair_is_not_restarted_for_ever_by_an_unreliable_network(tmp_path, seed):
     assert attempt("test_figure8_unreliable", seed, solution=slow_raft(tmp_path)) is None
 
 
-@pytest.mark.exhaustive
+@pytest.mark.weekly
 def test_a_server_that_missed_the_churn_has_time_to_catch_up(tmp_path):
     slower = [("HEARTBEAT = 0.1", "HEARTBEAT = 0.15"), ("(0.4, 0.8)", "(0.5, 1.0)")]
     assert attempt("test_unreliable_churn", 5, solution=slow_raft(tmp_path, *slower)) is None

@@ -57,6 +57,7 @@ def graded_storm(seed: int) -> Run:
     return run
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("kind", ["hunt", "storm"])
 def test_only_hunts_and_storms_spread_the_delays_unless_the_test_forbids_it(kind):
     assert has_a_spread(RUNS[kind])
@@ -65,6 +66,7 @@ def test_only_hunts_and_storms_spread_the_delays_unless_the_test_forbids_it(kind
     assert not has_a_spread(graded_storm)
 
 
+@pytest.mark.slow
 def test_a_run_of_a_hunt_is_repeated_by_its_recorded_decisions():
     for seed in range(1, 6):
         hunted_run = Run(seed, plan=Plan(spreads_delays=True, recorded=True))
@@ -79,6 +81,7 @@ def test_a_run_of_a_hunt_is_repeated_by_its_recorded_decisions():
         assert repeated_run.journal_hash == hunted_run.journal_hash
 
 
+@pytest.mark.slow
 def test_a_hunt_hits_a_lost_update_more_often_than_a_plain_test():
     assert count_hits(loses_an_update, RUNS["hunt"], 60) > 2 * count_hits(loses_an_update, RUNS["plain test"], 60)
 

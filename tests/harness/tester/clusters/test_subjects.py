@@ -41,6 +41,7 @@ CASES = [
 ]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("name", "build", "feature"), CASES)
 def test_a_subject_is_brought_about_even_in_a_shrunk_run_and_needs_its_feature(name, build, feature):
     subject = getattr(subjects, name)
@@ -55,6 +56,7 @@ def test_a_subject_is_brought_about_even_in_a_shrunk_run_and_needs_its_feature(n
             subject.demand(cluster)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("server", range(3))
 def test_any_server_can_be_made_the_leader(raft_cluster, server):
     cluster = raft_cluster(servers=5)

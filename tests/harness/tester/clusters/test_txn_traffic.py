@@ -9,6 +9,8 @@ from tester.judge.linearizability import SERIALIZABLE
 from tests.harness.solutions import attempt, plant_mutant
 from tests.harness.verdicts import assert_breaks
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.mark.parametrize("seed", range(1, 6))
 def test_a_shard_must_refuse_a_single_stale_key(tmp_path, seed):

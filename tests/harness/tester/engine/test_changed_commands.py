@@ -18,6 +18,8 @@ from tests.harness.conftest import ROOT
 from tests.harness.solutions import NOT_OF_THE_LAB, plant_mutant
 from tests.harness.verdicts import assert_breaks, golden
 
+pytestmark = pytest.mark.slow
+
 RSM = "kvraft/rsm.py"
 EXECUTION = "        result = self.state_machine.do_op(op.req)\n"
 WITH_NOTES = [

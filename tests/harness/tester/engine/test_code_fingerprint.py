@@ -21,8 +21,8 @@ from tests.harness.solutions import plant_mutant
 from tests.tools.matrix.planned_runs import worker_imports
 
 OTHER_PYTHONS = [path for path in sorted(ROOT.glob(".venv*/bin/python")) if path.parents[1] != Path(sys.prefix)]
-# CI installs the other versions after the quick tier, so the tests that need them are in the slow tier.
-needs_other_pythons = pytest.mark.skipif(not OTHER_PYTHONS, reason="no other Python is set up; run make pythons")
+# CI installs the other versions after the quick tests, so the tests that need them are marked slow.
+needs_other_pythons = pytest.mark.skipif(not OTHER_PYTHONS, reason="no other Python is set up; run make test-slow")
 
 SAMPLE = r'''
 """A docstring."""
@@ -213,6 +213,7 @@ def covered() -> dict[str, str]:
     return deciding_code(own_sources(), [*ENTRIES, *worker_imports(), *imported])
 
 
+@pytest.mark.slow
 def test_help_texts_prompts_pages_the_debugger_and_the_real_clock_do_not_count(covered):
     shown = (
         "labrpc.real",
@@ -234,6 +235,7 @@ def test_help_texts_prompts_pages_the_debugger_and_the_real_clock_do_not_count(c
     assert [name for name in covered if name.startswith(shown) or b"import typer" in sources[name].code] == []
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("name", "function", "is_same"),
     [("tester.course.runs.artefacts", "_page", True), ("tester.report.failures.evidence", "verdict", False)],
@@ -283,7 +285,7 @@ print(json.dumps([failed, sorted(called)]))
 """
 
 
-@pytest.mark.exhaustive
+@pytest.mark.weekly
 def test_graded_runs_call_only_code_that_counts(covered, tmp_path):
     """Traces a passing run of each part and some failing runs, with hosts in processes and in threads."""
     broken = {"leader-silent-at-first": "test_initial_election", "newer-version-is-fine": "test_reliable_put"}

@@ -22,6 +22,8 @@ from tests.harness.own_pytest import run_in_process, run_tester
 from tests.harness.sandboxed import sandboxed_run
 from tests.tools.matrix import worker as matrix_worker
 
+pytestmark = pytest.mark.slow
+
 SERVER = """
 from labrpc import rpc
 

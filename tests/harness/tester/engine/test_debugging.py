@@ -94,7 +94,7 @@ def session(tmp_path) -> Session:
 # ------------------------------------------------------------------ breakpoint() in the code under test
 
 
-@pytest.mark.exhaustive(but=["ctrl-d"])
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("typed", "options"),
     [("q\n", []), ("n\nn\nexit\n", []), ("", []), ("q\n", ["-x", "--pdb"]), ("q\n", ["-s"]), ("q\n", ["--clock=real"])],
@@ -118,6 +118,7 @@ def press_ctrl_c(child):
     child.sendcontrol("c")
 
 
+@pytest.mark.slow
 def test_ctrl_c_drops_a_command_and_a_second_one_quits(session, stopping):
     child = session.on_terminal(INITIAL, "--runs=3", "--seed=2", f"--solution={stopping}")
     child.expect(PROMPT)
@@ -140,6 +141,7 @@ def test_ctrl_c_drops_a_command_and_a_second_one_quits(session, stopping):
     assert session.kept == []
 
 
+@pytest.mark.slow
 def test_the_world_stands_still_while_the_prompt_is_open(session, stopping):
     typed = "p self.get_state()\np self.current_term\n" + "c\n" * 20
     plain = session.run(INITIAL, "--seed=2", f"--junitxml={session.folder}/plain.xml")
@@ -157,6 +159,7 @@ def test_the_world_stands_still_while_the_prompt_is_open(session, stopping):
     )
 
 
+@pytest.mark.slow
 def test_a_failing_run_is_repeated_without_stopping(session, tmp_path):
     """Later symptoms and shrinking repeat the run many times."""
     solution = plant_mutant("double-vote", tmp_path / "solution")
@@ -171,7 +174,7 @@ def test_a_failing_run_is_repeated_without_stopping(session, tmp_path):
     assert "at most one vote per term" in text
 
 
-@pytest.mark.exhaustive
+@pytest.mark.weekly
 @pytest.mark.parametrize("options", [["--servers=processes"], ["--runs=2", "-n2"]], ids=["processes", "workers"])
 def test_without_a_terminal_the_breakpoint_is_reported(session, stopping, options):
     code, text = session.run(INITIAL, "--seed=2", f"--solution={stopping}", *options)
@@ -179,12 +182,13 @@ def test_without_a_terminal_the_breakpoint_is_reported(session, stopping, option
     assert "only under pytest --servers threads -n 0; remove the breakpoint at raft/raft.py:" in text
 
 
+@pytest.mark.slow
 def test_python_s_own_setting_turns_breakpoints_off(session, stopping):
     session.environment["PYTHONBREAKPOINT"] = "0"
     assert session.run(INITIAL, "--seed=2", f"--solution={stopping}")[0] == 0
 
 
-@pytest.mark.exhaustive
+@pytest.mark.weekly
 def test_a_replay_stops_there_too(session, stopping):
     command = ("replay", "test_initial_election", "--seed=2", f"--solution={stopping}")
     for server in ([], ["--server=1"]):
@@ -198,6 +202,7 @@ def test_a_replay_stops_there_too(session, stopping):
 # ------------------------------------------------------------------ in a test, and after a failure
 
 
+@pytest.mark.slow
 def test_in_a_test_one_steps_over_the_lab(session):
     (session.folder / "test_own.py").write_text(OWN)
     code, text = session.run("test_own.py", "--seed=2", typed="s\ns\ns\ns\nw\nq\n")
@@ -209,6 +214,7 @@ def test_in_a_test_one_steps_over_the_lab(session):
     assert session.kept == []
 
 
+@pytest.mark.slow
 def test_after_a_failure_pdb_opens_in_the_test(session):
     (session.folder / "test_own.py").write_text(OWN.replace("    breakpoint()\n", ""))
     code, text = session.run("test_own.py", "--seed=2", "-x", "--pdb", typed="w\nup\np cluster.n\nq\n")
@@ -220,6 +226,7 @@ def test_after_a_failure_pdb_opens_in_the_test(session):
     assert session.kept == ["test_own-seed-2"]
 
 
+@pytest.mark.slow
 def test_after_a_verdict_pdb_opens_at_the_line_that_it_interrupted(session, tmp_path):
     plant_mutant("double-vote", tmp_path / "solution")
     test = f"{ELECTION}::test_many_elections"

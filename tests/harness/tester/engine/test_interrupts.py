@@ -23,6 +23,7 @@ from tester.porcupine import Model, Operation
 from tests.harness.verdicts import assert_breaks
 
 
+@pytest.mark.slow
 def test_a_time_limit_stops_the_checker_while_a_cluster_is_alive():
     def step(state, *_):
         signal.raise_signal(signal.SIGPROF)
@@ -55,6 +56,7 @@ def test_a_time_limit_that_falls_due_while_the_servers_are_ended_fails_the_attem
         assert_breaks(Verdict.of(made.error), interrupts.TIME_LIMIT)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("limit", ["wall_s", "cpu_s"])
 @pytest.mark.parametrize("place", ["__del__", "weakref callback", "gc callback"])
 def test_an_alarm_is_not_lost_where_python_drops_exceptions(place, limit, monkeypatch):

@@ -42,6 +42,7 @@ def assessed(scope, *rules, then=lambda: None, wall_s=None):
         return Verdict.of(made.error)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("scope", "rules", "risk", "reported", "earlier"),
     [
@@ -75,6 +76,7 @@ def test_a_stored_verdict_of_version_0_7_0_still_names_the_later_failure():
     assert cost_sentence(verdict, 0.2).endswith(": two leaders")
 
 
+@pytest.mark.slow
 def test_a_repetition_that_does_not_finish_earns_nothing():
     assert risk_of(assessed(WITH_CREDIT, ONE_VOTE, then=lambda: time.sleep(60), wall_s=0.05)) == "unfinished"
 
@@ -102,6 +104,7 @@ OWN_VOTE = "self.tally = 1\n                    self.persist()", "self.tally = 1
 TESTS_OF_2C = str(ROOT / "tests/labs/test_2c_persistence.py")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("course", "options", "points"),
     [
@@ -141,6 +144,7 @@ def fail_persist_basic(pytester, *options):
     return result.stdout.str(), failure_in(folder)
 
 
+@pytest.mark.slow
 def test_pytest_explains_the_second_bug_and_its_command_replays_it(pytester, two_bugs):
     printed, failure = fail_persist_basic(pytester, "--seed=1", f"--solution={two_bugs}")
 
@@ -153,6 +157,7 @@ def test_pytest_explains_the_second_bug_and_its_command_replays_it(pytester, two
     assert " of 5 points" not in printed
 
 
+@pytest.mark.slow
 def test_the_report_of_a_risks_harm_shows_the_line_behind_the_risk(pytester, tmp_path):
     """This Raft cuts its log at every request. It saves nothing yet, so the judge cannot see the loss on its disk."""
     changes = [
@@ -191,6 +196,7 @@ def test_only_a_risk_that_can_cause_the_failure_brings_its_code(risk, failure, i
     assert (related_risk(risks, Verdict(failure, "")) is not None) == is_related
 
 
+@pytest.mark.slow
 def test_the_second_bug_shrinks_and_its_file_needs_no_option(pytester, two_bugs):
     solution = f"--solution={two_bugs}"
 
@@ -204,6 +210,7 @@ def test_the_second_bug_shrinks_and_its_file_needs_no_option(pytester, two_bugs)
     assert replayed.journal_hash == shrunk.journal_hash
 
 
+@pytest.mark.slow
 def test_a_grading_stores_the_second_bug_with_a_command_that_replays_it(two_bugs, tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     job = Job("digest", "2C", "test_persist_basic", 0, 1)
@@ -220,7 +227,7 @@ def test_a_grading_stores_the_second_bug_with_a_command_that_replays_it(two_bugs
     assert "ZeroDivisionError" in printed
 
 
-@pytest.mark.exhaustive
+@pytest.mark.weekly
 def test_all_commands_give_a_slip_most_points_and_a_missing_feature_few(run_pytest, tmp_path):
     slip = without_a_save(tmp_path / "slip", *OWN_VOTE)
     never = without_a_save(tmp_path / "never", "def persist(self):", "def persist(self):\n        return")

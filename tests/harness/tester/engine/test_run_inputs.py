@@ -77,6 +77,7 @@ def edit(file: Path) -> None:
     file.write_text(file.read_text() + "changed = 1\n")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", [*INPUTS, *OTHERS])
 def test_a_change_counts_if_a_test_may_read_the_file(name):
     watch, before = InputWatch(), digest()
@@ -85,6 +86,7 @@ def test_a_change_counts_if_a_test_may_read_the_file(name):
     assert (digest() != before, watch.changed_files()) == (name in INPUTS, changed)
 
 
+@pytest.mark.slow
 def test_data_counts_by_its_name_but_not_by_the_place_of_the_course(tmp_path_factory):
     watch, before = InputWatch(), digest()
     Path("elsewhere/loop").unlink()
@@ -95,12 +97,14 @@ def test_data_counts_by_its_name_but_not_by_the_place_of_the_course(tmp_path_fac
     assert digest() == before
 
 
+@pytest.mark.slow
 def test_the_line_ends_of_a_test_do_not_count():
     before = digest()
     OURS.write_text(READS, newline="\r\n")
     assert digest() == before
 
 
+@pytest.mark.slow
 def test_an_edit_that_was_undone_is_noticed():
     os.utime(OURS, (0, 0))
     watch = InputWatch()
@@ -120,6 +124,7 @@ def test_an_edit_of_the_harness_is_noticed(monkeypatch):
         watch.check()
 
 
+@pytest.mark.slow
 def test_changed_data_is_collected_and_announced_once():
     watch, calls = InputWatch(), []
     watch.on_changed_data = lambda: calls.append("changed")
@@ -133,6 +138,7 @@ def test_changed_data_is_collected_and_announced_once():
     assert (calls, watch.changed_data) == (["changed"], {"tests/labs/log.txt", "data/deep/a.txt"})
 
 
+@pytest.mark.slow
 def test_a_dask_worker_follows_the_tests_from_one_grading_to_the_next(monkeypatch, tmp_path):
     def do(suite: str) -> object:
         task = Task(Job("d", "2A", "test_more", 0, 1), {})
@@ -188,7 +194,7 @@ def run(command: str) -> subprocess.CompletedProcess[str]:
     return subprocess.run(words, env=variables, capture_output=True, text=True, check=False)
 
 
-@pytest.mark.exhaustive
+@pytest.mark.weekly
 @pytest.mark.parametrize("command", [GRADE, "check ann"], ids=["grade", "check"])
 def test_a_command_stops_at_the_first_result_after_a_change_of_code(command):
     prepare("helper.py")
@@ -199,7 +205,7 @@ def test_a_command_stops_at_the_first_result_after_a_change_of_code(command):
             assert [job.test for job in store.missing()] == ["test_during", "test_after"]
 
 
-@pytest.mark.exhaustive
+@pytest.mark.weekly
 @pytest.mark.parametrize("command", [GRADE, "check ann"], ids=["grade", "check"])
 def test_a_command_finishes_after_a_change_of_data_and_its_results_are_not_reused(command):
     prepare("cases.json")
@@ -213,7 +219,7 @@ def test_a_command_finishes_after_a_change_of_data_and_its_results_are_not_reuse
     assert ["runs are" in run(command).stderr for _ in range(2)] == [False, True]
 
 
-@pytest.mark.exhaustive
+@pytest.mark.weekly
 def test_other_data_on_a_dask_worker_stops_the_grading_but_a_log_only_prevents_reuse(tmp_path_factory, monkeypatch):
     pytest.importorskip("distributed", reason="Dask is not installed: pip install 'raftlab[grade]'")
     prepare("log.txt")

@@ -27,6 +27,7 @@ SPECS = [
 ]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("spec", SPECS, ids=["plain", "options", "shrunk", "real", "past a risk"])
 def test_parsing_a_command_gives_its_spec_back(spec, pytester, monkeypatch):
     pytester.makepyfile(**{"my tests/test_it": "", "my code/raft/__init__": ""})

@@ -15,6 +15,8 @@ from tester.clusters.own_cluster import OwnCluster
 from tester.clusters.run import Options, Run
 from tester.engine import interrupts
 
+pytestmark = pytest.mark.slow
+
 PATIENCE_S = 20
 
 WAITS = f"""

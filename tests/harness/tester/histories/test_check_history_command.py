@@ -108,6 +108,7 @@ def test_the_page_is_written(tester, tmp_path):
     assert data["time_unit"] == "ns"
 
 
+@pytest.mark.slow
 def test_no_verdict_in_time_ends_with_2_and_says_so(tester):
     code, out, err = tester("-", "--timeout", 0.05, stdin=hard_history())
     assert (code, err) == (2, "")
@@ -165,6 +166,7 @@ def test_a_page_that_cannot_be_written_is_a_mistake(tester, tmp_path):
     assert err.startswith(f"tester: cannot write {tmp_path / 'no' / 'page.html'}: No such file")
 
 
+@pytest.mark.slow
 def test_the_help_teaches(tester, monkeypatch):
     monkeypatch.setenv("COLUMNS", "120")
     monkeypatch.setenv("TERM", "dumb")

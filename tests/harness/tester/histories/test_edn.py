@@ -69,6 +69,7 @@ def test_what_is_no_edn_is_named_by_its_line(lines, message):
     assert str(caught.value).startswith(message)
 
 
+@pytest.mark.slow
 @given(st.text('{}[]()#_:"\\;^<>\n 1/Mau.e²', max_size=25))
 def test_any_text_is_read_or_refused_with_its_line(text):
     try:

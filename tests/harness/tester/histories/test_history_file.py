@@ -184,6 +184,7 @@ def test_a_model_that_contradicts_the_head_is_refused():
         read_history([HEAD, WRITE], model_name="kv")
 
 
+@pytest.mark.slow
 def test_bytes_that_are_no_text_and_endless_lines_are_refused():
     with pytest.raises(UsageError, match=r"line 2: byte 3 is not UTF-8"):
         list(lines_of(io.BytesIO(b"x\nab\xff\n")))
@@ -210,6 +211,7 @@ def test_what_cannot_be_written_is_refused(tmp_path, input, output, message):
         save_history(tmp_path / "history.jsonl", "register", [Operation("a", input, 1, output, 2)])
 
 
+@pytest.mark.slow
 def test_of_a_file_only_one_line_is_held():
     count = 2000
     line = WRITE.replace('"client"', f'"padding": "{"x" * 10_000}", "client"') + "\n"

@@ -24,6 +24,7 @@ def in_turn(*operations):
     return "".join(f"0 :invoke {each}\n0 :ok {each}\n" for each in operations)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("form", FORMS)
 def test_the_form_does_not_change_the_verdict(form):
     seen = set()
@@ -156,6 +157,7 @@ WRONG = {
 }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("keys", [False, True], ids=["plain", "with keys"])
 @pytest.mark.parametrize("name", NOTATIONS)
 def test_each_models_example_is_legal_until_a_wrong_answer_follows(tester, tmp_path, name, keys):

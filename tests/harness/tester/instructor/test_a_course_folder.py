@@ -47,6 +47,7 @@ def git(*arguments: str) -> list[str]:
     return subprocess.check_output(command, text=True).splitlines()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("arguments", "totals"),
     [
@@ -71,6 +72,7 @@ def open_document() -> bytes:
     return content.getvalue()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("name", "content", "cause"),
     [
@@ -87,6 +89,7 @@ def test_an_unusable_default_list_stops_only_the_short_command_for_the_class(nam
     assert column("total") == ["100", "60"]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "line",
     [
@@ -100,7 +103,6 @@ def test_an_unusable_default_list_stops_only_the_short_command_for_the_class(nam
         "plant double-vote planted",
     ],
 )
-@pytest.mark.exhaustive(but=["gradebook --parts 7A", "update lab --course course.toml"])
 def test_each_command_protects_the_files_of_an_earlier_release(line):
     if "lab" in line or "release" in line:
         run("release")
@@ -119,11 +121,13 @@ def test_each_command_protects_the_files_of_an_earlier_release(line):
     assert [path for path in taken if path.startswith(("secret", "grades/", "regrade/", "7B/up", "autograder"))] == []
 
 
+@pytest.mark.slow
 def test_a_dry_run_protects_nothing():
     run(f"{GRADE} --dry-run")
     assert not Path(".gitignore").exists()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("error", "code"), [(KeyboardInterrupt(), 130), (UsageError("the disk is full"), 2)], ids=["Ctrl-C", "an error"]
 )
@@ -141,6 +145,7 @@ def test_a_stopped_fresh_grading_is_pending_and_continues_without_fresh(monkeypa
     assert column("status") == ["final", "final"]
 
 
+@pytest.mark.slow
 def test_a_grading_that_stops_before_it_has_deleted_the_runs_still_needs_fresh(monkeypatch):
     def stop(*arguments):
         raise KeyboardInterrupt
@@ -172,6 +177,7 @@ def commit(repository: str, branch: str, files: dict[str, str]) -> None:
     git("-C", repository, "commit", "-q", "--allow-empty", "-m", branch)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("on_main", "on_branch", "is_named"),
     [
@@ -195,6 +201,7 @@ def test_work_on_another_branch_is_named(on_main, on_branch, is_named, clone):
     assert ("my-work" in Path("grades/submissions/cid/report.html").read_text(encoding="utf-8")) == is_named
 
 
+@pytest.mark.slow
 def test_a_repository_whose_default_branch_is_empty_is_refused_with_its_branches():
     git("init", "-q", "cid")
     commit("cid", "my-work", {"echo/__init__.py": ""})

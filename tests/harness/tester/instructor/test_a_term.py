@@ -17,6 +17,8 @@ from tests.harness.tester.course.handed_in import make_zip
 from tests.harness.tester.instructor.results.test_feedback import unzipped
 from tests.harness.tester.instructor.test_grade import SECRET, command_line
 
+pytestmark = pytest.mark.slow
+
 TESTS = {"2A": "test_initial_election", "2B": "test_basic_agree", "2C": "test_persist_basic"}
 COURSE = "\n".join(
     [
@@ -169,7 +171,7 @@ def check_last_assignment_and_totals(work: Work) -> None:
     ]
 
 
-@pytest.mark.exhaustive
+@pytest.mark.weekly
 def test_the_work_of_a_team_counts_for_each_member_in_a_term_with_work_alone():
     hand_in("2A", {"Bo Li": raft_in(ROOT), "Cid Cole": raft_in(ROOT)}, {"Bo Li": "1 day 1 hour"})
     grade("2A")

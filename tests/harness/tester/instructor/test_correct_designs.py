@@ -64,6 +64,7 @@ def test_a_correct_solution_of_another_design_passes(planted, name, test):
     assert attempt(test, 1, solution=planted(name)) is None
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("name", "test"), [(variant.name, test) for variant in VARIANTS.values() for test in variant.lacks]
 )
@@ -74,6 +75,7 @@ def test_what_a_variant_lacks_is_demanded(planted, name, test):
     assert Verdict.of(error).breaks(*rules)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("name", "test", "seed"),
     [
@@ -86,16 +88,19 @@ def test_no_test_demands_an_election_that_raft_does_not_promise(planted, name, t
     assert attempt(test, seed, solution=planted(name)) is None
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("test", "seed"), [("test_rejoin", 138), ("test_rejoin", 295), ("test_fast_backup", 359)])
 def test_vote_requests_that_waited_for_the_disk_break_no_rule(test, seed):
     """A server of the reference is hundreds of saves behind. Its requests of two terms leave less than 20 ms apart."""
     assert attempt(test, seed) is None
 
 
+@pytest.mark.slow
 def test_a_follower_may_take_the_second_copy_of_an_append_and_say_so_in_a_message_of_its_own(planted):
     assert attempt("test_reliable_churn", 28, solution=planted("actor-own-ack")) is None
 
 
+@pytest.mark.slow
 def test_a_voter_may_enter_a_newer_term_while_it_answers_a_repeated_request(planted):
     assert attempt("test_figure8_unreliable", 68, solution=planted("many-locks")) is None
 
@@ -119,6 +124,7 @@ class Candidacies:
             self.taken_back += 1
 
 
+@pytest.mark.slow
 def test_a_candidacy_that_a_crash_took_back_breaks_no_rule(planted):
     """`batching` asks for votes while its own is on its way to the disk: that binds nobody."""
     disturbance = FixedDisturbance(longest_async_save_ns=60_000_000)

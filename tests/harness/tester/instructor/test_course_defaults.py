@@ -54,6 +54,7 @@ def meaning(line: str, course: str, path: str = "course.toml") -> tuple:
     return result.exception.args
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("short", "rest"),
     [
@@ -78,6 +79,7 @@ def test_keys_mean_what_their_options_mean(short, rest):
     assert meaning(line, EXAMPLE, "c/course.toml") == meaning(f"{line} {rest}", "", "c/course.toml")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("own", "options"),
     [
@@ -211,6 +213,7 @@ def test_others_get_the_same_rules_without_the_table():
     assert b"secret" not in without_table(path)
 
 
+@pytest.mark.slow
 def test_gradescope_gets_the_secret_but_not_the_table():
     Path("secret").write_text("0123456789abcdef")
     assert run("gradescope --parts 2A", f"runs = 1\n{EXAMPLE}").exit_code == 0

@@ -30,6 +30,7 @@ def create(rules: str = "", lab: str = "lab") -> str:
     return printed.getvalue()
 
 
+@pytest.mark.slow
 def test_a_secret_is_created_once_and_only_its_owner_can_read_it():
     assert "a new secret" in create()
     first = read_secret(SECRET).seed("ann", "test", 0)
@@ -65,6 +66,7 @@ def test_a_secret_that_is_lost_after_a_grading_is_not_replaced(rules, used):
     assert (code, "restore the secret" in printed, SECRET.exists()) == (2, True, False)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("command", ["grade", "gradescope", "grade --hidden-seed-file secret"])
 def test_a_clone_is_told_to_fetch_the_secret(command):
     create()
@@ -76,6 +78,7 @@ def test_a_clone_is_told_to_fetch_the_secret(command):
     assert (code, "already has a secret" in printed, SECRET.exists()) == (2, True, False)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("lab", ["lab", "elsewhere"])
 @pytest.mark.parametrize(("files", "is_created"), [({"course.toml": b""}, False), ({}, True)])
 def test_a_lab_that_was_released_for_the_course_shows_that_there_is_a_secret(lab, files, is_created):
@@ -84,6 +87,7 @@ def test_a_lab_that_was_released_for_the_course_shows_that_there_is_a_secret(lab
     assert SECRET.exists() == is_created
 
 
+@pytest.mark.slow
 def test_a_second_secret_is_noticed():
     create()
     SECRET.write_text("0123456789abcdef")

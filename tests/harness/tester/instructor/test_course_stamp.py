@@ -25,6 +25,7 @@ def course(tmp_path):
         yield course
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("history", ["none", "edited", "renamed", "moved", "another part", "version 0.8.0"])
 def test_a_second_course_file_does_not_change_the_points(course, tmp_path, history):
     if history == "edited":
@@ -46,6 +47,7 @@ def test_a_second_course_file_does_not_change_the_points(course, tmp_path, histo
     assert course.totals()["Bo"] == 90
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", ["course.toml", "renamed.toml"])
 @pytest.mark.parametrize("percent", [10, 20])
 def test_a_course_file_keeps_its_results_in_a_copy_of_the_folder(course, tmp_path, name, percent):

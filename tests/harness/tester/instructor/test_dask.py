@@ -32,6 +32,8 @@ pytest.importorskip("distributed", reason="Dask is not installed: pip install 'r
 from tester.instructor import dask_pool
 from tester.instructor.dask_pool import DaskPool
 
+pytestmark = pytest.mark.slow
+
 RUNS = 1
 
 
@@ -70,7 +72,7 @@ def graded(folder: Path, submissions: list[Submission], pool: Pool, on_outcome=l
         ]
 
 
-@pytest.mark.exhaustive
+@pytest.mark.weekly
 def test_a_cluster_finds_what_this_machine_finds_also_when_a_worker_is_killed(cluster, submissions, tmp_path):
     with LocalPool(2, tmp_path / "work") as pool:
         here = graded(tmp_path / "here", submissions, pool)
@@ -92,7 +94,7 @@ def test_a_cluster_finds_what_this_machine_finds_also_when_a_worker_is_killed(cl
     assert there == here, "byte for byte, artefacts included"
 
 
-@pytest.mark.exhaustive
+@pytest.mark.weekly
 @pytest.mark.parametrize("how", [signal.SIGKILL, signal.SIGSTOP], ids=["killed", "silent"])
 def test_a_lost_scheduler_is_one_error_and_the_grading_goes_on(
     cluster, submissions, tmp_path, monkeypatch, caplog, how

@@ -56,6 +56,7 @@ def results_of(monkeypatch):
     return run
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("data", [OTHER, []], ids=["another content", "a missing file"])
 def test_the_result_of_a_worker_with_other_data_does_not_count_and_stops_the_grading(results_of, data):
     results = results_of(answer(data), answer(OURS), answer(OURS))
@@ -64,6 +65,7 @@ def test_the_result_of_a_worker_with_other_data_does_not_count_and_stops_the_gra
         next(results)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("order", [list, reversed], ids=["the writer ends first", "the writer ends last"])
 def test_a_file_that_a_test_writes_may_differ_between_machines(results_of, order):
     inputs = InputWatch()

@@ -84,6 +84,7 @@ def found(out: str | Path) -> list[object]:
 # ------------------------------------------------------------------ grading
 
 
+@pytest.mark.slow
 def test_a_class_gets_its_points_and_one_and_two_workers_find_the_same(folder, three_tests, students):
     result = grade(students, "--json", workers=2)
     assert result.exit_code == 0, result.output
@@ -126,7 +127,7 @@ def test_the_table_has_points_by_part_and_refusals_are_told(folder, students):
         assert "student-002" in Path("out", page).read_text(encoding="utf-8")
 
 
-@pytest.mark.exhaustive(but=["constructor raises"])
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("code", "runs", "why"),
     [
@@ -156,6 +157,7 @@ def test_code_that_does_not_start_is_final_after_a_few_runs_and_is_told_why_firs
     assert page.index(why) < page.index("<table")
 
 
+@pytest.mark.slow
 def test_the_secret_is_in_no_file_and_in_no_output(folder, students):
     failing = students[2:3]
     result = grade(failing, "--json")
@@ -171,6 +173,7 @@ def test_the_secret_is_in_no_file_and_in_no_output(folder, students):
     assert found("other") == found("out"), "the same secret, however it is given"
 
 
+@pytest.mark.slow
 def test_the_courses_rules_count(folder, three_tests, students):
     (folder / "course.toml").write_text(
         'name = "Raft :x: 2026"\nruns = 1\n[test.test_re_election]\npoints = 70\n[late]\npercent_per_day = 50\n'
@@ -187,7 +190,7 @@ def test_the_courses_rules_count(folder, three_tests, students):
     assert said == json.loads((folder / "out" / "class.json").read_text())
 
 
-@pytest.mark.exhaustive
+@pytest.mark.weekly
 def test_who_is_late_and_what_is_due_later_is_added_to_what_was_graded(folder, students):
     (folder / "course.toml").write_text("runs = 1\n[late]\npercent_per_day = 10\n")
     (folder / "late.csv").write_text("name,days_late\nstudent-002,1\n")
@@ -233,6 +236,7 @@ def canvas(folder: Path, *files: str) -> Path:
     return folder
 
 
+@pytest.mark.slow
 def test_a_student_is_one_in_all_assignments_of_a_course_system(folder):
     first = canvas(folder / "2a", "doejane_5_61_x.zip", "liwei_7_62_x.zip", "mullerzoe_LATE_6_63_x.zip")
     second = canvas(folder / "3a", "doejane_LATE_5_71_x.zip", "liwei_7_72_x.zip", "mullerzoe_6_73_x.zip")
@@ -258,6 +262,7 @@ def test_a_student_is_one_in_all_assignments_of_a_course_system(folder):
     assert students() == ["Li Wei", "Li Wei (maths)", "doejane", "mullerzoe"]
 
 
+@pytest.mark.slow
 def test_what_is_not_taken_is_named(folder, students):
     make = folder / "class"
     shutil.copytree(students[3].path, make / "ann")
@@ -268,6 +273,7 @@ def test_what_is_not_taken_is_named(folder, students):
     assert "ann: the last commit is graded, but raft/later.py in the folder differs from it" in result.stderr
 
 
+@pytest.mark.slow
 def test_what_the_instructor_wrote_is_used_or_named(folder):
     export = {"submission_metadata.yml": METADATA, "submission_11/kvraft/x.py": b"", "submission_12/kvraft/x.py": b""}
     unpacked(export, folder / "export")
@@ -289,6 +295,7 @@ def test_what_the_instructor_wrote_is_used_or_named(folder):
     assert (folder / "up.csv").read_text() == "name,email,2A\nLi Wei,wei@example.edu,\nWei Lee,li@example.edu,0\n"
 
 
+@pytest.mark.slow
 def test_files_of_others_among_the_results_are_left_alone(folder, students):
     (folder / "out" / "work").mkdir(parents=True)
     for name in ("class.csv", "work/thesis.txt"):
@@ -362,6 +369,7 @@ Store.add = keep_two
 """
 
 
+@pytest.mark.slow
 def test_a_killed_grading_goes_on_where_it_was_and_repeats_nothing(folder, students, monkeypatch):
     short_parts.choose(monkeypatch, short_parts.TWO)
     some = [students[0], students[2]]
@@ -384,7 +392,7 @@ def test_a_killed_grading_goes_on_where_it_was_and_repeats_nothing(folder, stude
     assert found("out") == found("whole")
 
 
-@pytest.mark.exhaustive
+@pytest.mark.weekly
 @pytest.mark.parametrize("number", [signal.SIGINT, signal.SIGTERM])
 def test_stopped_it_says_so_and_keeps_what_was_done(folder, students, number):
     with process(students[:1], runs=360) as running:
@@ -398,6 +406,7 @@ def test_stopped_it_says_so_and_keeps_what_was_done(folder, students, number):
     assert [path.name for path in (folder / "out").glob(".*")] == [".gitignore"]
 
 
+@pytest.mark.slow
 def test_two_cannot_grade_into_one_folder(folder, students):
     with process(students[:1], runs=360) as running:
         wait_for(1, running)
@@ -407,6 +416,7 @@ def test_two_cannot_grade_into_one_folder(folder, students):
         running.kill()
 
 
+@pytest.mark.slow
 def test_another_secret_is_refused(folder, students):
     assert grade(students[:1]).exit_code == 0
     (folder / "secret").write_text(SECRET + "?")
@@ -439,6 +449,7 @@ def test_a_mistake_of_the_user_is_told(folder, arguments, expected):
     assert expected in str(result.exception)
 
 
+@pytest.mark.slow
 def test_without_a_sandbox_it_is_refused_unless_allowed(folder, students, monkeypatch):
     monkeypatch.setattr(grading_options, "why_not_sandboxed", lambda: "no seccomp")
     result = grade(students[:1])
@@ -449,6 +460,7 @@ def test_without_a_sandbox_it_is_refused_unless_allowed(folder, students, monkey
     assert "not sandboxed: no seccomp" in allowed.stderr
 
 
+@pytest.mark.slow
 def test_the_help_teaches():
     text = " ".join(command_line("grade", "--help").output.replace("\\", "").split())
     assert "tester grade hand-ins/ --parts 2A,2B --hidden-seed-file secret --out grades" in text
@@ -468,7 +480,7 @@ def test_a_student_checks_the_tree_they_stand_in(folder, three_tests, students, 
     assert "test_re_election: 1 of 1 runs passed, 10 of 10 points" in result.stdout
 
 
-@pytest.mark.exhaustive
+@pytest.mark.weekly
 def test_what_fails_can_be_had_again_with_the_command_that_is_printed(folder, students, monkeypatch):
     short_parts.choose(monkeypatch, ("test_many_elections",))
     tree = folder / "mine"
@@ -512,7 +524,7 @@ Worker.do = announce
 """
 
 
-@pytest.mark.exhaustive
+@pytest.mark.weekly
 def test_a_check_tells_part_by_part_and_stopped_what_it_knows(students):
     command = [sys.executable, "-u", "-c", ANNOUNCES_2B, "check", str(students[0].path)]
     command += ["--parts", "2A,2B", "--runs", "3", "-n", "1"]
@@ -529,6 +541,7 @@ def test_a_check_tells_part_by_part_and_stopped_what_it_knows(students):
     assert re.search(r"test_backup: unresolved: \d+ of 3 runs were not carried out; points pending: 0 to 5", rest)
 
 
+@pytest.mark.slow
 def test_what_would_be_refused_is_told_to_the_student(folder):
     (folder / "raft").mkdir()
     (folder / "raft" / "__init__.py").symlink_to("/etc/passwd")
@@ -537,6 +550,7 @@ def test_what_would_be_refused_is_told_to_the_student(folder):
     assert ". would be refused as a submission: 'raft/__init__.py' is a link" in str(result.exception)
 
 
+@pytest.mark.slow
 def test_a_part_of_which_nothing_is_written_is_told_in_one_line(folder, three_tests):
     (folder / "raft").mkdir()
     (folder / "raft" / "__init__.py").write_text(
@@ -552,6 +566,7 @@ def test_a_part_of_which_nothing_is_written_is_told_in_one_line(folder, three_te
     assert len(result.stdout.splitlines()) == 2
 
 
+@pytest.mark.slow
 def test_a_part_whose_folder_is_not_there_is_told_in_one_line(folder):
     (folder / "raft").mkdir()
     (folder / "raft" / "__init__.py").write_text("")

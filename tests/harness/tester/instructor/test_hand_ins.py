@@ -28,6 +28,8 @@ from tests.harness.tester.course.a_class import GIT
 from tests.harness.tester.course.handed_in import make_folder, make_tar, make_zip, submission
 from tests.harness.tester.instructor.release.a_tree import copy_bytecode, students_tree
 
+pytestmark = pytest.mark.slow
+
 PARTS = [part.name for part in LAB_PARTS]
 HELPER = b"ANSWER = 42\n"
 
@@ -161,7 +163,7 @@ print([take_folder(folder, parts=[part]).digest for part, folder in folders])
 """
 
 
-@pytest.mark.exhaustive
+@pytest.mark.weekly
 def test_gradescope_and_a_students_lab_choose_the_same_files_for_every_part(autograder, tmp_path):
     for part in PARTS:
         packings(part, tmp_path / part)

@@ -64,7 +64,7 @@ def grade(folder: Path, out: str, *before: str) -> str:
     return done.stderr
 
 
-@pytest.mark.exhaustive
+@pytest.mark.weekly
 def test_a_class_gets_the_same_results_as_at_home(tmp_path: Path) -> None:
     make_class(tmp_path / "class", 2, names=["leader-silent-at-first"])
     grade(tmp_path, "home")
@@ -78,6 +78,7 @@ def test_a_class_gets_the_same_results_as_at_home(tmp_path: Path) -> None:
     assert totals["student-000"] > totals["student-001"]
 
 
+@pytest.mark.slow
 def test_a_submission_reaches_no_file_of_the_grading(tmp_path: Path) -> None:
     [student] = make_class(tmp_path / "class", 1)
     results = tmp_path / "results.json"

@@ -31,6 +31,7 @@ def test_a_mistake_in_another_design_names_that_design(tmp_path):
     assert "the solution coroutines with one deliberate bug" in result.output
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("arguments", "expected"),
     [

@@ -151,12 +151,14 @@ def test_the_fingerprint_is_that_of_the_code_and_its_changes(root):
     assert ChangedSolution("x", root, "", changes).fingerprint() not in prints
 
 
+@pytest.mark.slow
 def test_the_command_plants_a_correct_design_with_its_shared_files(tmp_path):
     assert run_tester("plant", "batching", str(tmp_path))[0] == 0
     for source in ROOT / "raft/messages.py", ROOT / CORRECT / "batching/raft/raft.py":
         assert (tmp_path / "raft" / source.name).read_bytes() == source.read_bytes()
 
 
+@pytest.mark.slow
 def test_only_a_design_with_shared_files_must_be_planted_before_it_runs():
     assert Options(solution=ROOT / CORRECT / "a-thread-a-call").bundle().sources
     with pytest.raises(UsageError, match=r"lacks raft/messages\.py.*tester plant batching FOLDER"):

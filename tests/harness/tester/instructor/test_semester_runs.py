@@ -53,6 +53,7 @@ def runs_of(course: QuickCourse, part: str) -> set[int]:
         return {rule.runs for rule in stored_course(store).of_part(part)}
 
 
+@pytest.mark.slow
 def test_an_older_results_folder_keeps_20_runs_through_the_semester(course):
     course.grade("2A", [File("Ann")], runs=20)
     make_results_old(course)
@@ -65,6 +66,7 @@ def test_an_older_results_folder_keeps_20_runs_through_the_semester(course):
     assert any("an earlier version" in line for line in said)
 
 
+@pytest.mark.slow
 def test_an_explicit_number_overrides_that_of_an_older_folder(course):
     course.grade("2A", [File("Ann")])
     make_results_old(course)
@@ -76,6 +78,7 @@ def test_an_explicit_number_overrides_that_of_an_older_folder(course):
     assert not any("an earlier version" in line for line in said)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("is_old", "runs"), [(True, 20), (False, DEFAULT_RUNS)])
 def test_a_new_results_folder_follows_the_courses_lab(course, is_old, runs):
     marked_lab(course.folder / "lab", is_old=is_old)
@@ -83,6 +86,7 @@ def test_a_new_results_folder_follows_the_courses_lab(course, is_old, runs):
     assert runs_of(course, "2A") == {runs}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("is_old", "runs", "options"), [(True, 20, ["--runs", "3"]), (False, DEFAULT_RUNS, [])])
 def test_a_check_and_a_workflow_follow_their_lab(tmp_path, monkeypatch, is_old, runs, options):
     lab = marked_lab(tmp_path, is_old=is_old)
@@ -92,6 +96,7 @@ def test_a_check_and_a_workflow_follow_their_lab(tmp_path, monkeypatch, is_old, 
     assert check_options(lab, [], 7, needs="") == ["--runs", "7"]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("is_old", "rules", "packed"), [(True, "", 20), (True, "runs = 2", 2), (False, "", None)])
 def test_gradescope_follows_the_courses_lab(tmp_path, monkeypatch, is_old, rules, packed):
     monkeypatch.chdir(tmp_path)
@@ -106,6 +111,7 @@ def test_gradescope_follows_the_courses_lab(tmp_path, monkeypatch, is_old, rules
     assert ("only the runs that finish will count" in printed) == (packed == 20)
 
 
+@pytest.mark.slow
 def test_an_older_lab_keeps_20_runs_when_it_is_updated_or_released_again(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     Path("course.toml").write_text("")
@@ -136,6 +142,7 @@ def test_each_number_of_runs_is_given_with_its_source(tmp_path, rules, said):
     assert said in runs_sentence(load_course(file, parts=["2A"]), file)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("command", ["github", "classroom", "classroom50 --out out"])
 @pytest.mark.parametrize(("is_old", "said"), [(True, "3 times (set by the earlier"), (False, "4 times (raftlab's")])
 def test_an_autograder_for_github_names_its_runs(tmp_path, monkeypatch, command, is_old, said):
@@ -144,6 +151,7 @@ def test_an_autograder_for_github_names_its_runs(tmp_path, monkeypatch, command,
     assert said in run_tester(*command.split(), "lab")[1]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("version", "is_warned"), [("0.7.0", True), ("0.8.0", False), ("0.10.0", False)])
 def test_gradescope_says_if_the_previous_autograder_made_more_runs(tmp_path, monkeypatch, version, is_warned):
     monkeypatch.chdir(tmp_path)

@@ -13,6 +13,8 @@ from tester.instructor import correct_designs
 from tests.harness.conftest import ROOT
 from tests.harness.solutions import attempt, changed_reference, plant_mutant
 
+pytestmark = pytest.mark.slow
+
 VARIANTS = {variant.name: variant for variant in correct_designs.load_all(ROOT)}
 
 
@@ -32,7 +34,6 @@ def leave_unwritten(package: Path, *methods: str) -> None:
     assert found == set(methods)
 
 
-@pytest.mark.exhaustive(but=["-1"])
 @pytest.mark.parametrize("placeholder", [0, -1, None])
 def test_a_raft_without_a_log_passes_part_2a(tmp_path, placeholder):
     solution = VARIANTS["a-thread-a-call"].plant(ROOT, tmp_path)

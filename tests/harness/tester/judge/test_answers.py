@@ -192,6 +192,7 @@ def test_a_late_refusal_is_named_when_the_server_turns_out_to_be_in_the_old_term
         wire.answer_append(wire.deliver(wire.heartbeat(0, 1, 6)), 1, 0, 6)
 
 
+@pytest.mark.slow
 @nearly_breaks(VOTE_STAYS)
 def test_a_crash_may_have_lost_the_term_in_which_a_server_refused():
     wire = refuses_its_vote_much_later()
@@ -269,6 +270,7 @@ def test_when_a_correct_raft_may_answer_in_an_older_term(behaviour):
     behaviour(Wire())
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "behaviour",
     [

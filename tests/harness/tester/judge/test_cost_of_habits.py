@@ -78,6 +78,7 @@ HABITS = [
 ]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("family", "habit", "rule", "fails", "warns"), HABITS, ids=[habit[1] for habit in HABITS])
 def test_a_habit_fails_its_own_test_and_is_a_warning_in_another(tmp_path, family, habit, rule, fails, warns):
     solution = family.write([habit], tmp_path)
@@ -85,6 +86,7 @@ def test_a_habit_fails_its_own_test_and_is_a_warning_in_another(tmp_path, family
     assert outcome(solution, warns) == ("", {rule.name})
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("family", "habit", "rule", "fails", "passes"),
     [
@@ -104,13 +106,14 @@ def test_a_habit_that_a_test_checks_itself_fails_no_other(tmp_path, family, habi
     assert [outcome(solution, test)[0] for test in (fails, passes)] == [rule.name, ""]
 
 
-@pytest.mark.exhaustive
+@pytest.mark.weekly
 @pytest.mark.parametrize("seed", [2, 3, 4])
 def test_an_ignored_install_fails_its_test_whatever_the_storm_does(tmp_path, seed):
     solution = SHARDS.write(["goes-on-after-wrong-group"], tmp_path)
     assert outcome(solution, "test_recovery_storm", seed)[0] == NO_STRAY_REQUEST.name
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("mistake", "rule"),
     [
@@ -124,6 +127,7 @@ def test_an_empty_install_that_takes_effect_fails_any_test(tmp_path, mistake, ru
     assert outcome(solution, "test_group_joins")[0] == rule.name
 
 
+@pytest.mark.slow
 def test_an_outdated_install_that_is_answered_with_ok_but_ignored_is_a_warning(tmp_path):
     solution = SHARDS.write(["says-ok-to-an-old-request"], tmp_path)
     assert outcome(solution, "test_requests_come_again")[0] == OLD_IS_REFUSED.name
@@ -134,17 +138,20 @@ def test_an_outdated_install_that_is_answered_with_ok_but_ignored_is_a_warning(t
     assert any(host.startswith("c") for host in stopped), "no clerk has checked whether the install took effect"
 
 
+@pytest.mark.slow
 def test_an_outdated_install_that_takes_effect_fails_although_no_clerk_would_notice(tmp_path):
     solution = plant_mutant("old-install-obeyed", tmp_path)
     assert outcome(solution, "test_old_controllers_with_clerks") == (FROZEN_REFUSES.name, {OLD_IS_REFUSED.name})
 
 
+@pytest.mark.slow
 def test_a_thread_that_outlives_kill_fails_one_of_the_two_tests_of_shutdown(tmp_path):
     solution = plant_mutant("kill-wakes-nobody", tmp_path)
     assert outcome(solution, "test_rsm_restart_submit")[0] == ENDS_AFTER_KILL.name
     assert outcome(solution, "test_rsm_shutdown") == ("", {ENDS_AFTER_KILL.name})
 
 
+@pytest.mark.slow
 def test_a_kill_that_is_not_written_yet_is_named_as_such(tmp_path):
     unwritten = "kvraft/rsm.py", "self.raft.kill()", "raise NotImplementedError"
     solution = with_mistake(RSM, *unwritten).write([], tmp_path)
@@ -158,12 +165,14 @@ ABORTS_EVERY_THIRD = (
 )
 
 
+@pytest.mark.slow
 def test_a_needless_conflict_is_a_warning_unless_the_test_is_about_it(tmp_path):
     solution = with_mistake(TRANSACTIONS, *ABORTS_EVERY_THIRD).write([], tmp_path)
     assert outcome(solution, "test_other_keys_do_not_wait")[0] == JUSTIFIED_CONFLICT.name
     assert outcome(solution, "test_commit_across_groups") == ("", {JUSTIFIED_CONFLICT.name})
 
 
+@pytest.mark.slow
 def test_a_needless_conflict_does_not_hide_a_history_that_is_not_serializable(tmp_path):
     abort_writes = "txnkv/ledger.py", "if args.commits and lock.value is not None:", "if lock.value is not None:"
     solution = with_mistake(with_mistake(TRANSACTIONS, *ABORTS_EVERY_THIRD), *abort_writes).write([], tmp_path)

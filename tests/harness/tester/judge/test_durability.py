@@ -49,16 +49,19 @@ def probe(cluster: RaftCluster) -> DurabilityProbe:
     return cluster.rules.probe
 
 
+@pytest.mark.slow
 def test_a_server_that_has_its_entries_forgets_none(cluster, acknowledged):
     assert not probe(cluster).forgets_entries(*acknowledged)
 
 
+@pytest.mark.slow
 def test_a_server_whose_disk_lacks_the_entries_forgets_them(cluster, acknowledged):
     follower, _ = acknowledged
     cluster.coordinator.disk(str(follower)).durable = Contents(b"", b"")
     assert probe(cluster).forgets_entries(*acknowledged)
 
 
+@pytest.mark.slow
 def test_a_server_that_has_its_entries_and_a_newer_term_forgets_none(cluster, acknowledged):
     """It may have stood for election while its answer waited for the disk, and a single save may contain both."""
     follower, _ = acknowledged
@@ -69,6 +72,7 @@ def test_a_server_that_has_its_entries_and_a_newer_term_forgets_none(cluster, ac
     assert not probe(cluster).forgets_entries(*acknowledged)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("max_raft_state", [-1, 300])
 def test_neither_commands_of_a_service_nor_a_snapshot_hide_anything(max_raft_state):
     """The probed server has no service, but its log contains the service's messages."""
@@ -90,6 +94,7 @@ def test_neither_commands_of_a_service_nor_a_snapshot_hide_anything(max_raft_sta
     run.close()
 
 
+@pytest.mark.slow
 def test_the_saved_term_is_the_one_in_which_a_server_would_restart(cluster, acknowledged):
     """Whichever request it is asked by."""
     follower, append = acknowledged
@@ -101,6 +106,7 @@ def test_the_saved_term_is_the_one_in_which_a_server_would_restart(cluster, ackn
     assert probe(cluster).saved_term(follower, "Raft.append_entries", append) == 0
 
 
+@pytest.mark.slow
 def test_where_nobody_saves_no_term_is_known(cluster, acknowledged):
     follower, append = acknowledged
     for server in range(3):
@@ -109,6 +115,7 @@ def test_where_nobody_saves_no_term_is_known(cluster, acknowledged):
     assert probe(cluster).saved_term(follower, "Raft.append_entries", append) is None
 
 
+@pytest.mark.slow
 def test_a_server_that_cannot_answer_has_no_known_term(cluster, acknowledged):
     follower, append = acknowledged
     assert probe(cluster).saved_term(follower, "Raft.append_entries", Record("AppendEntriesArgs", {})) is None

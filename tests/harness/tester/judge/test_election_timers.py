@@ -316,6 +316,7 @@ def sends_messages_of_another_shape(wire: Wire) -> None:
     wire.ask_vote(1, 2, 6)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "behaviour",
     [

@@ -365,6 +365,7 @@ def elect(solution: Path | None, seed: int, servers: str = "threads") -> None:
         run.close()
 
 
+@pytest.mark.slow
 def test_a_raft_that_calls_nobody_is_told_what_comes_next(tmp_path):
     silent = changed_reference(tmp_path / "silent", 'self._spawn("election timer", self._election_timer)', "pass")
     with breaks(LEADER_IN_TIME, overdue=True):
@@ -374,6 +375,7 @@ def test_a_raft_that_calls_nobody_is_told_what_comes_next(tmp_path):
         elect(deaf, 1)
 
 
+@pytest.mark.slow
 def test_saving_synchronously_under_the_lock_is_as_good(tmp_path):
     solution = changed_reference(tmp_path, SAVE, "self.persister.save(encode(state), snapshot)")
     for seed in range(10):
@@ -382,6 +384,7 @@ def test_saving_synchronously_under_the_lock_is_as_good(tmp_path):
         assert probe.called
 
 
+@pytest.mark.slow
 def test_answering_while_the_disk_still_writes_is_caught(tmp_path):
     solution = changed_reference(tmp_path, SAVE, "self.persister.save_async(encode(state), snapshot)")
     caught = []
@@ -394,6 +397,7 @@ def test_answering_while_the_disk_still_writes_is_caught(tmp_path):
     assert [verdict for verdict in caught if not verdict.breaks(TERM_SAVED, VOTE_SAVED, OWN_VOTE_SAVED)] == []
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(2))
 def test_a_raft_that_never_saves_is_good_enough_until_part_2c(tmp_path, seed):
     solution = changed_reference(tmp_path, SAVE, "pass")
@@ -404,6 +408,7 @@ def test_a_raft_that_never_saves_is_good_enough_until_part_2c(tmp_path, seed):
         assert isinstance(attempt(test, seed, solution=solution), InvariantViolation)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("mutant", "expected"),
     [
@@ -437,6 +442,7 @@ def test_mutants_are_caught_by_name(tmp_path, world, mutant, expected):
     assert expected.name in verdicts
 
 
+@pytest.mark.slow
 def test_probing_leaves_no_trace_in_the_run(monkeypatch):
     def journal_hash() -> str:
         run = Run(5)

@@ -14,6 +14,8 @@ from tester.judge.progress import APPLIED_IN_TIME, LEADER_IN_TIME
 from tests.harness.solutions import changed_reference
 from tests.harness.verdicts import breaks
 
+pytestmark = pytest.mark.slow
+
 APPLY = "self.apply_ch.put(message)"
 
 MISTAKES = {

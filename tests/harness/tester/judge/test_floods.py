@@ -16,6 +16,8 @@ from tests.harness.conftest import ROOT
 from tests.harness.solutions import NOT_OF_THE_LAB, plant
 from tests.harness.verdicts import golden
 
+pytestmark = pytest.mark.slow
+
 DESIGNS = {design.name: design for design in correct_designs.load_all(ROOT)}
 
 

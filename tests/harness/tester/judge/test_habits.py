@@ -13,6 +13,8 @@ from tests.harness.conftest import ROOT
 from tests.harness.solutions import NOT_OF_THE_LAB, changed_reference, plant, plant_mutant
 from tests.harness.verdicts import golden
 
+pytestmark = pytest.mark.slow
+
 DESIGNS = {design.name: design for design in correct_designs.load_all(ROOT)}
 
 # (design, a test, a seed, words of the warning that shows that the habit has occurred)

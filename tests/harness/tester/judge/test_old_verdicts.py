@@ -27,6 +27,7 @@ def test_an_old_sentence_gives_what_gradings_decide_by(text, rule, facts):
     assert (found.rule, found.facts) == (rule.name, facts)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("word", ["x", "9", "a.", "term 9"])
 def test_a_very_long_word_is_read_quickly(word):
     def seconds_for(repeats):

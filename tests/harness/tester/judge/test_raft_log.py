@@ -49,6 +49,7 @@ def test_a_follower_may_reject_what_came_before_it_had_the_entries():
         rejected(Wire(), delivered=True)
 
 
+@pytest.mark.slow
 @nearly_breaks(KEEPS_ACKNOWLEDGED)
 def test_in_another_term_a_follower_may_have_lost_what_it_acknowledged():
     rejected(Wire(), term=4)
@@ -337,6 +338,7 @@ def test_a_server_that_hides_its_newer_term_is_named():
         wire.refuse(wire.append(0, 1, (0, 0), target=1), 1, 1)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("previous", [(0, 0), (1, 1)], ids=["at index 0", "after what it has acknowledged"])
 @pytest.mark.parametrize("first", ["older", "newer"], ids=["the older arrives first", "the newer arrives first"])
 @nearly_breaks(KEEPS_ACKNOWLEDGED, TELLS_ITS_TERM)
@@ -406,6 +408,7 @@ def rejections_and_newer_terms(wire: Wire) -> None:
     wire.send(2, 0, "append_entries", wire.append(0, 1, (5, 1), (1, "a")), term=4, success=False)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "behaviour",
     [

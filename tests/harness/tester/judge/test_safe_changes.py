@@ -1,6 +1,6 @@
 """Solutions that are safe by construction fail no rule of safety, but a real mistake among the changes still does.
 
-`make safe-changes` runs this file with all its cases. SAFE_CHANGES_SEED selects other pairs of changes, and other runs.
+`pytest -m weekly` runs most cases of this file. SAFE_CHANGES_SEED selects other pairs of changes, and other runs.
 """
 
 from __future__ import annotations
@@ -21,20 +21,16 @@ from tests.safe_changes.of_raft import RAFT
 SEED = int(os.environ.get("SAFE_CHANGES_SEED", "1"))
 
 
-def case_id(family, names):
-    return f"{family.name}:{'+'.join(names)}"
+def cases_of(family):
+    """Yields each change alone, and random pairs of changes. The first few pairs are not left to the weekly run."""
+    pairs = family.pairs(100 if family is RAFT else 10, SEED)
+    sample = pairs[: 4 if family is RAFT else 1]
+    for names in [*((name,) for name in family.changes), *pairs]:
+        marks = () if names in sample else pytest.mark.weekly
+        yield pytest.param(family, names, id=f"{family.name}:{'+'.join(names)}", marks=marks)
 
 
-def pairs_of(family):
-    return family.pairs(100 if family is RAFT else 10, SEED)
-
-
-CASES = [
-    pytest.param(family, names, id=case_id(family, names))
-    for family in FAMILIES
-    for names in [*((name,) for name in family.changes), *pairs_of(family)]
-]
-IN_CI = [case_id(family, pair) for family in FAMILIES for pair in pairs_of(family)[: 4 if family is RAFT else 1]]
+CASES = [case for family in FAMILIES for case in cases_of(family)]
 
 
 @pytest.mark.parametrize("family", FAMILIES, ids=lambda family: family.name)
@@ -45,8 +41,6 @@ def test_all_changes_of_a_family_can_be_combined_and_say_why_they_are_safe(famil
 
 
 @pytest.mark.slow
-@pytest.mark.exhaustive(but=IN_CI)
-@pytest.mark.matrix(one_in=24)
 @pytest.mark.parametrize(("family", "names"), CASES)
 def test_a_safe_solution_fails_no_rule_of_safety(family, names, tmp_path):
     assert accusations(family.write(names, tmp_path), family.tests, SEED) == [], f"the solution is in {tmp_path}"
@@ -65,6 +59,7 @@ SAVES_NOTHING = "        more = 0\n", "        return\n"
 ALWAYS_CUTS = "if at > self.last_index() or self.term_at(at) != entry.term:", "if True:"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "pause", ["deaf-after-a-restart", "answers-with-term-0-after-a-restart", "no-vote-near-a-leader"]
 )
@@ -73,6 +68,7 @@ def test_a_pause_after_a_restart_does_not_hide_unsaved_entries(pause, tmp_path):
     assert ENTRIES_SAVED.name in accusation
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("mistakes", "change", "test", "rules"),
     [
@@ -88,6 +84,7 @@ def test_a_real_mistake_is_named_beside_a_safe_change(mistakes, change, test, ru
     assert any(verdict.breaks(*rules) for seed in (1, 2, 3) for _, verdict in verdicts(solution, [test], seed))
 
 
+@pytest.mark.slow
 def test_a_server_in_a_newer_term_need_not_follow_the_old_leader(tmp_path):
     solution = RAFT.write(["stale-refusal-echoes-the-term"], tmp_path)
     assert list(verdicts(solution, ["test_rejoin", "test_late_acknowledgements"], 1)) == []

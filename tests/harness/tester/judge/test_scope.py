@@ -23,6 +23,7 @@ from tests.harness.conftest import ROOT
 from tests.harness.solutions import plant_mutant
 
 
+@pytest.mark.slow
 def test_every_rule_of_the_lab_declares_its_kind_and_a_part_that_exists():
     texts = (file.read_text("utf-8") for name in ("labrpc", "tester") for file in (ROOT / name).rglob("*.py"))
     values = (getattr(each, "value", None) for text in texts if "= Rule(" in text for each in ast.parse(text).body)
@@ -53,6 +54,7 @@ def test_advice_and_the_rules_of_later_parts_are_waived(scope, rule, is_waived, 
     assert (bool(scope.waiver(rule)), scope.requires(rule)) == (is_waived, is_required)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("mutant", "rule", "warns", "fails"),
     [
@@ -72,8 +74,7 @@ def test_a_rule_warns_once_where_it_costs_no_points(tmp_path, mutant, rule, warn
         assert Verdict.of(made.error).rule == rule
 
 
-@pytest.mark.matrix
-@pytest.mark.exhaustive(but=["append-not-saved-saves-2C"])
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("mutant", "feature", "part"),
     [
@@ -84,12 +85,12 @@ def test_a_rule_warns_once_where_it_costs_no_points(tmp_path, mutant, rule, warn
     ],
 )
 def test_a_mistake_in_a_feature_costs_no_more_than_leaving_it_out(mutant, feature, part):
-    """`make fairness` tries all pairs. These need not even its exception for safety."""
+    """tests/fairness tries all pairs. These need not even its exception for safety."""
     whole, tests = submission(mutant), graded_tests(part)
     assert submission(mutant, feature).points(tests) <= whole.points(tests)
 
 
-@pytest.mark.exhaustive
+@pytest.mark.weekly
 def test_the_comparison_finds_the_rise_that_tests_without_subjects_allow(monkeypatch):
     monkeypatch.setattr(Subject, "demand", lambda *_: None)
     monkeypatch.setattr(comparison, "submission", functools.cache(comparison.submission.__wrapped__))

@@ -96,6 +96,7 @@ def slips() -> list:
     return cases
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("method", "expression"), slips())
 def test_the_verdict_says_which_method_returned_none(tmp_path, method, expression):
     verdict = Verdict.of(attempt(method.test, 1, solution=with_slip(tmp_path, method, expression)))
@@ -104,8 +105,7 @@ def test_the_verdict_says_which_method_returned_none(tmp_path, method, expressio
     golden(verdict.text)
 
 
-@pytest.mark.exhaustive
-@pytest.mark.matrix(one_in=8)
+@pytest.mark.weekly
 @pytest.mark.parametrize("first_call", [1, 3, 12])
 @pytest.mark.parametrize(("method", "expression"), slips())
 def test_no_test_of_the_part_ends_in_its_own_exception(tmp_path, method, expression, first_call):
@@ -116,6 +116,7 @@ def test_no_test_of_the_part_ends_in_its_own_exception(tmp_path, method, express
             assert isinstance(attempt(test.name, 1, solution=solution), AssertionError | None), test.name
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("method", [*WITH_RESULTS, *WITHOUT_RESULTS], ids=lambda method: method.name)
 def test_an_exception_is_reported_under_the_name_of_the_method(tmp_path, method):
     verdict = Verdict.of(attempt(method.test, 1, solution=with_slip(tmp_path, method, "{}['key']")))
@@ -124,6 +125,7 @@ def test_an_exception_is_reported_under_the_name_of_the_method(tmp_path, method)
     assert f" {method.name.partition('.')[2]}() raised KeyError" in verdict.text
 
 
+@pytest.mark.slow
 def test_a_refusal_without_a_code_does_no_harm(tmp_path):
     [submit] = (method for method in WITH_RESULTS if method.name == "RSM.submit")
     solution = with_slip(tmp_path, submit, "result if result[0] is Err.OK else (None, None)")

@@ -11,6 +11,8 @@ from tests.harness.conftest import ROOT
 from tests.harness.own_pytest import run_in_process
 from tests.harness.report_reading import code_section, flattened
 
+pytestmark = pytest.mark.slow
+
 TESTS = """
 def test_votes(raft_cluster):
     raft_cluster(servers=3).one_leader()

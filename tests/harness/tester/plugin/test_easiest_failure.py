@@ -14,6 +14,8 @@ from tester.report.failures.report import Report
 from tests.harness.conftest import ROOT
 from tests.harness.own_pytest import run_in_process
 
+pytestmark = pytest.mark.slow
+
 TESTS = """
 def run_for(raft_cluster, seconds):
     with open("runs.txt", "a") as file:
@@ -61,7 +63,6 @@ def recorded_tests(root):
     return sorted(saved.failure.test for saved in kept(root) if (saved.folder / RECORDING).exists())
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("workers", ["-n0", "-n1"])
 def test_the_easiest_failure_is_whole_and_another_kind_has_its_box_and_its_command(pytester, run, workers):
     reports = reports_in(run(workers))
@@ -77,7 +78,6 @@ def test_the_easiest_failure_is_whole_and_another_kind_has_its_box_and_its_comma
         assert "This report lacks" in (saved.folder / "timeline.html").read_text(encoding="utf-8")
 
 
-@pytest.mark.slow
 def test_a_worker_records_nothing_if_another_worker_has_an_easier_failure(pytester, run):
     tests = """
         from pathlib import Path
@@ -98,7 +98,6 @@ def test_a_worker_records_nothing_if_another_worker_has_an_easier_failure(pytest
     assert recorded_tests(pytester.path) == ["test_short"]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("options", "recorded"),
     [
@@ -127,7 +126,6 @@ def test_no_report_is_made_if_it_is_neither_printed_nor_saved(run, monkeypatch):
     assert "3 failed" in run("--tb=no", "--keep-no-failures")
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("harder", "easier"),
     [(ONE_LEADER, THREADS_SURVIVE), (LEADER_IN_TIME, ONE_LEADER), (IS_IMPLEMENTED, LEADER_IN_TIME)],

@@ -66,6 +66,7 @@ def last_screen(columns, rows, *options):
     return re.sub(r"\x1b\[[0-9;?]*[A-Za-z]", "", shown.decode()).splitlines()[1 - rows :]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("columns", "rows", "workers"), [(80, 24, 0), (120, 40, 2)])
 def test_the_last_screen_has_the_verdict_its_best_clue_the_diagram_and_the_points(pytester, columns, rows, workers):
     screen = last_screen(columns, rows, f"-n{workers}")
@@ -110,7 +111,6 @@ def test_watch_waits_below_the_last_screen():
 
 
 @pytest.mark.slow
-@pytest.mark.exhaustive(but=["-n0"])
 @pytest.mark.parametrize("option", ["-n0", "--watch", "--no-recording"])
 def test_the_last_screen_has_the_line_that_raised_and_its_recorded_values(pytester, option):
     changed_reference(pytester.path / "raises", "committed_index(self.match_index)", "self.match_index[self.me + 9]")
@@ -128,6 +128,7 @@ def test_the_points_of_many_parts_do_not_push_the_failure_off_the_screen(pyteste
     assert re.search(r"start here: .*✗ applies 1", flattened("\n".join(last_screen(80, 24, "-n0"))))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("options", "reports"), [([], 1), (["-v"], 2)])
 def test_one_bug_prints_one_report_but_junit_has_all(pytester, options, reports):
     text = run_in_process(pytester, *ARGUMENTS, "-n0", "--junitxml=all.xml", *options).stdout.str()
@@ -136,6 +137,7 @@ def test_one_bug_prints_one_report_but_junit_has_all(pytester, options, reports)
     assert [bool(code_section(each.text)) for each in ElementTree.parse("all.xml").iter("failure")] == [True, True]
 
 
+@pytest.mark.slow
 def test_another_verdict_on_the_same_rule_is_not_hidden(pytester):
     pytester.makepyfile(
         test_two="""

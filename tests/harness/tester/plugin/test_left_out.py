@@ -9,6 +9,8 @@ from tests.harness.solutions import plant
 from tests.harness.tester.clusters.test_situations import RAFTS
 from tests.harness.verdicts import golden
 
+pytestmark = pytest.mark.slow
+
 HEADING = "Some checks did not apply"
 TEST = f"{ROOT}/tests/labs/test_2b_log.py::test_lost_appends"
 

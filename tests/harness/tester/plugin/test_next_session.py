@@ -16,6 +16,8 @@ from tester.plugin.options import SEED_VARIABLE
 from tests.harness.conftest import ROOT
 from tests.harness.skips import NotApplicable
 
+pytestmark = pytest.mark.slow
+
 TESTS = """
 import time
 
@@ -67,7 +69,7 @@ def order_and_seed(done):
     return re.findall(r"::test_(\w+) (?:PASSED|FAILED)", done.stdout), seed and seed[1]
 
 
-@pytest.mark.exhaustive
+@pytest.mark.weekly
 def test_a_failure_comes_first_under_its_seed_until_it_passes_unless_a_seed_is_given(project):
     order, seed = order_and_seed(session(project, "-v", "-n0"))
     assert order == ["first", "second"]
@@ -80,7 +82,7 @@ def test_a_failure_comes_first_under_its_seed_until_it_passes_unless_a_seed_is_g
     assert "failed last time" not in session(project, "-n0").stdout
 
 
-@pytest.mark.exhaustive
+@pytest.mark.weekly
 @pytest.mark.skipif(worker_count() < 2, reason=NotApplicable("there is one core"))
 def test_one_seed_takes_all_cores_once_it_has_taken_long_and_a_failure_still_exits_with_1(project):
     (project / "test_mine.py").write_text(TESTS % 4.5 + ALSO_SLOW)

@@ -31,6 +31,7 @@ def test_each_page_begins_with_the_same_command(page):
     assert re.search(r"^\$ (pytest -m.*)", (ROOT / page).read_text(encoding="utf-8"), re.MULTILINE)[1] == FIRST_TEST
 
 
+@pytest.mark.slow
 def test_after_a_part_has_passed_pytest_gives_the_steps_of_handout_0(run_pytest, monkeypatch):
     choose(monkeypatch, ONE)
     assert len(STEPS) == 3
@@ -38,6 +39,7 @@ def test_after_a_part_has_passed_pytest_gives_the_steps_of_handout_0(run_pytest,
     assert advised(run_pytest, "--race") == STEPS[1:]
 
 
+@pytest.mark.slow
 def test_there_is_no_advice_before_the_whole_part_has_passed(run_pytest, monkeypatch, tmp_path):
     choose(monkeypatch, TWO)
     assert advised(run_pytest) == []
@@ -45,6 +47,7 @@ def test_there_is_no_advice_before_the_whole_part_has_passed(run_pytest, monkeyp
     assert advised(run_pytest, "--solution", str(plant_mutant("leader-silent-at-first", tmp_path))) == []
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("rules", "default", "runs"), [({}, DEFAULT_RUNS, DEFAULT_RUNS), ({}, 20, 20), ({"runs": 7}, 20, 7)]
 )
@@ -65,8 +68,8 @@ Raft.snapshot = snapshot
 """Appended to raft.py, this looks at the log without the lock, but only when a snapshot is taken."""
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("part", ["2D", "3B", "4B"])
-@pytest.mark.exhaustive(but=["2D"])
 def test_the_steps_of_handout_0_report_an_unlocked_access_around_snapshots(run_pytest, tmp_path, part):
     solution = changed_reference(tmp_path, "", "")
     with (solution / "raft" / "raft.py").open("a") as file:

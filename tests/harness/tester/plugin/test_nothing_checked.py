@@ -7,6 +7,8 @@ import pytest
 from tests.harness.conftest import ROOT
 from tests.harness.own_pytest import run_tester
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.mark.parametrize("option", ["--race", "--check-determinism"])
 def test_a_check_of_runs_needs_a_run(run_pytest, pytester, option):

@@ -9,6 +9,8 @@ import pytest
 
 from tests.harness.conftest import ROOT
 
+pytestmark = pytest.mark.slow
+
 LINE = re.compile(r"^ +\d+\.\d{4}  server (\d)  (?:WARNING:root:)?(printed|logged) by (\d)$", re.MULTILINE)
 EXPECTED = sorted((me, how, me) for me in "012" for how in ("printed", "logged"))
 

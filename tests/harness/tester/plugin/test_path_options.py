@@ -13,6 +13,8 @@ import pytest
 from tests.harness.conftest import ROOT
 from tests.harness.solutions import plant_mutant
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.fixture(scope="module")
 def home(tmp_path_factory) -> Path:
@@ -31,7 +33,6 @@ def run(home: Path, *command: str) -> subprocess.CompletedProcess[str]:
     return subprocess.run([sys.executable, "-m", *command], cwd=ROOT, env=environment, capture_output=True, text=True)
 
 
-@pytest.mark.exhaustive(but=["home"])
 @pytest.mark.parametrize(
     "written",
     [

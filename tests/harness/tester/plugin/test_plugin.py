@@ -19,6 +19,8 @@ from tests.harness.histories import load_history
 from tests.harness.report_reading import flattened
 from tests.harness.solutions import changed_reference, plant_mutant
 
+pytestmark = pytest.mark.slow
+
 LABS = ROOT / "tests" / "labs" / "test_2a_election.py"
 TWO = ("-k", "test_initial_election or test_many_elections")
 """Selects two tests of part 2A, which are worth 20 points."""
@@ -135,7 +137,6 @@ def test_the_report_shows_what_servers_printed(run_pytest, double_vote, tmp_path
     )
 
 
-@pytest.mark.exhaustive(but=["-arguments0-True"])
 @pytest.mark.parametrize(
     ("no_color", "arguments", "coloured"), [("", ["--color=yes"], True), ("1", [], False), ("", [], False)]
 )
@@ -146,7 +147,6 @@ def test_the_report_is_coloured_only_on_request(run_pytest, double_vote, monkeyp
     assert ("\x1b[" in failing(run_pytest, double_vote, *arguments).stdout.str()) is coloured
 
 
-@pytest.mark.exhaustive(but=["2"])
 @pytest.mark.parametrize("workers", ["0", "2"])
 def test_summaries_give_the_verdict_and_junit_files_have_no_colours(run_pytest, double_vote, tmp_path, workers):
     path = tmp_path / "results.xml"
@@ -325,7 +325,7 @@ def test_points_are_summed_by_part_and_need_every_run(run_pytest, double_vote):
     assert "part 2A, leader election: 10 of 20 points" in failing_one.stdout.str()
 
 
-@pytest.mark.exhaustive
+@pytest.mark.weekly
 @pytest.mark.parametrize("workers", [(), ("-n", "2")])
 def test_similar_failures_are_counted_and_only_the_first_is_shown_in_full(run_pytest, double_vote, workers):
     result = run_pytest("-k", "many_elections", "--seed", "1", "--runs", "3", "--solution", str(double_vote), *workers)

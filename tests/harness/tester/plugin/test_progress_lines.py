@@ -71,7 +71,7 @@ def piped(command, pytester, tmp_path, monkeypatch):
     return run
 
 
-@pytest.mark.exhaustive
+@pytest.mark.weekly
 @pytest.mark.parametrize("workers", [0, 2])
 def test_a_terminal_has_one_line_for_all_runs(command, tmp_path, workers):
     shown = on_terminal([*command, "-n", str(workers)], tmp_path)
@@ -83,10 +83,12 @@ def test_a_terminal_has_one_line_for_all_runs(command, tmp_path, workers):
     assert "20 passed" in shown
 
 
+@pytest.mark.slow
 def test_a_few_runs_get_pytests_dots(piped):
     assert "...." in piped("-n0", "--runs=2")
 
 
+@pytest.mark.slow
 def test_a_session_that_keeps_nothing_remembers_nothing(piped, tmp_path):
     piped("-n0", "-p", "no:cacheprovider")
     assert not (tmp_path / RUN_TIMES).exists()
@@ -121,6 +123,7 @@ def test_a_log_gets_plain_lines_with_an_estimate_unless_failures_may_end_the_ses
     ]
 
 
+@pytest.mark.slow
 def test_the_first_failure_of_a_test_is_told_at_once(piped, tmp_path):
     (tmp_path / "test_lab.py").write_text(TESTS + "\n    assert False, 'it broke'\n")
     before, _, _ = piped("-n0", expected=1).partition("= FAILURES =")
@@ -128,13 +131,14 @@ def test_the_first_failure_of_a_test_is_told_at_once(piped, tmp_path):
     assert "\ntest_other fails with seed 1: it broke\n" in before
 
 
+@pytest.mark.slow
 def test_a_session_that_was_stopped_says_how_many_runs_were_made(piped, tmp_path):
     (tmp_path / "test_lab.py").write_text(TESTS + "\n    assert False\n")
     assert "\npytest stopped early, after 2 of 20 runs\n" in piped("-n0", "-x", expected=1)
     assert "stopped early" not in piped("-n0", "-k", "quick")
 
 
-@pytest.mark.exhaustive(but=["a bar"])
+@pytest.mark.slow
 @pytest.mark.parametrize("arguments", [[], ["--runs=1"], ["-n2"]], ids=["a bar", "letters", "workers"])
 def test_a_run_that_does_not_end_is_told_to_who_waits(command, tmp_path, arguments):
     (tmp_path / "conftest.py").write_text("import tester.plugin.progress\ntester.plugin.progress.LONG_S = 0.001\n")
@@ -143,7 +147,7 @@ def test_a_run_that_does_not_end_is_told_to_who_waits(command, tmp_path, argumen
     assert "test_other is still running after 0.001 s; --timeout N stops a run after N s of real time, and" in shown
 
 
-@pytest.mark.exhaustive(but=["terminal"])
+@pytest.mark.slow
 @pytest.mark.parametrize("plugin", ["xdist", "terminal", "cacheprovider"])
 def test_it_needs_no_other_plugin(piped, plugin):
     piped("-p", f"no:{plugin}")

@@ -53,6 +53,7 @@ def test_it(narrow):
 """
 
 
+@pytest.mark.slow
 def test_an_item_runs_again_with_new_fixtures_and_only_its_own_output(pytester):
     pytester.makeconftest(CONFTEST)
     pytester.makepyfile(TESTS)

@@ -31,6 +31,7 @@ def test_more_seeds_are_advised_only_if_timing_can_hide_the_failure(verdict, dep
     assert may_depend_on_timing(verdict) == depends
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("is_verbose", [False, True])
 def test_the_header_has_the_seed_and_other_plugins_lines_but_paths_only_with_v(pytester, is_verbose):
     pytester.makeconftest("def pytest_report_header(): return 'the course says hello'")

@@ -32,6 +32,7 @@ def racy(tmp_path_factory):
     return solution
 
 
+@pytest.mark.slow
 def test_a_race_fails_only_where_that_is_asked_for_and_changes_no_journal(racy):
     results = []
     for races in ("off", "note", "fail"):
@@ -45,11 +46,13 @@ def test_a_race_fails_only_where_that_is_asked_for_and_changes_no_journal(racy):
     assert len({it.journal_hash for it in results}) == 1
 
 
+@pytest.mark.slow
 def test_the_option_is_part_of_the_replay_command(run_pytest, racy):
     result = run_pytest("--solution", str(racy), "--seed", "1", "-k", TEST, "--race")
     result.stdout.fnmatch_lines(["│ data race on Raft.*Raft.mu*", "*replay*--race"])
 
 
+@pytest.mark.slow
 def test_a_failures_second_run_finds_the_race_unasked(racy):
     with execute(RunSpec("test_many_elections", 2, Options(solution=racy))) as made:
         second = second_run(made)
@@ -57,6 +60,7 @@ def test_a_failures_second_run_finds_the_race_unasked(racy):
     assert second.recorder is not None
 
 
+@pytest.mark.slow
 def test_a_course_may_let_races_cost_points(racy, tmp_path):
     job, seen = Job("digest", "2A", TEST, 0, 1), {}
     try:

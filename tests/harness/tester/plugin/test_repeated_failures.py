@@ -7,6 +7,8 @@ import pytest
 from tester.plugin.options import SEED_VARIABLE
 from tests.harness.own_pytest import run_in_process
 
+pytestmark = pytest.mark.slow
+
 TESTS = """
 import pathlib
 import pytest

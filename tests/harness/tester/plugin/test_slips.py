@@ -25,7 +25,7 @@ def said_by_pytest(folder, *arguments):
     return done.stdout + done.stderr
 
 
-@pytest.mark.exhaustive
+@pytest.mark.weekly
 @pytest.mark.parametrize(
     ("folder", "arguments", "line"),
     [
@@ -40,6 +40,7 @@ def test_a_slip_gets_one_line(new_lab, folder, arguments, line):
     assert len(said.strip().splitlines()) <= 3
 
 
+@pytest.mark.slow
 def test_what_is_not_written_yet_is_reported_once(new_lab):
     said = said_by_pytest(new_lab, "-m", "2A")
     assert flattened(said).count("rule is-implemented") == 1

@@ -11,6 +11,8 @@ from tests.harness.conftest import ROOT
 from tests.harness.own_pytest import outside_of_pytest
 from tests.harness.report_reading import flattened
 
+pytestmark = pytest.mark.slow
+
 TEST = """
 import os, signal, time
 import tester.plugin.progress
@@ -38,7 +40,6 @@ def start(folder, *arguments, **fields):
     )
 
 
-@pytest.mark.exhaustive(but=["-n0"])
 @pytest.mark.parametrize("workers", ["-n0", "-n1"])
 def test_a_failure_is_announced_while_its_report_is_being_made(tmp_path, workers):
     with start(tmp_path, workers, seconds=0.001, meanwhile=WAIT) as process:

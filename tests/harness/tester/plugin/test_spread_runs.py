@@ -104,6 +104,7 @@ def test_a_breakpoint_in_the_code_under_test_needs_the_terminal(tmp_path):
     assert workers(tmp_path / "elsewhere", solution=str(tmp_path)) is None
 
 
+@pytest.mark.slow
 def test_every_test_has_its_first_run_before_any_has_its_second(run_pytest):
     listed = run_pytest("--runs", "10", "--collect-only", "-q").outlines[:20]
     tests, numbers = zip(*(line.rpartition("::")[2].removesuffix("]").split("[run") for line in listed), strict=True)
@@ -112,6 +113,7 @@ def test_every_test_has_its_first_run_before_any_has_its_second(run_pytest):
     assert list(map(int, numbers)) == sorted(map(int, numbers))
 
 
+@pytest.mark.slow
 def test_runs_on_many_cores_are_those_of_one_process(run_pytest):
     options = ("-k", "initial_election", "--runs", "10", "--seed", "3")
     spread, alone = (run_pytest(*options, spread=spread) for spread in (True, False))

@@ -49,7 +49,7 @@ def run(run_pytest, tmp_path):
     return output_and_limits
 
 
-@pytest.mark.exhaustive(but=["shrinking and recording"])
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("body", "options", "fewest_runs"),
     [
@@ -65,13 +65,14 @@ def test_each_run_has_the_limit(run, body, options, fewest_runs):
     assert len(limits) >= fewest_runs
 
 
+@pytest.mark.slow
 def test_a_run_that_was_stopped_is_not_shrunk(run):
     output, limits = run("hang()", "--shrink")
     assert "it reached its limit of real time" in output
     assert len(limits) == 1
 
 
-@pytest.mark.exhaustive
+@pytest.mark.weekly
 @pytest.mark.parametrize(
     ("body", "fewest_runs", "text"), [(FAILS, 6, "found after"), ("hang()", 1, "skipped, because a run exceeded")]
 )
@@ -85,6 +86,7 @@ def test_each_run_of_a_hunt_has_the_limit(tmp_path, body, fewest_runs, text):
     assert text in output
 
 
+@pytest.mark.slow
 def test_play_has_no_limit_even_if_the_test_is_marked(run):
     _, limits = run(f"pytest.exit('enough')\n{MARK}", "-p", "tester.plugin.play", "--play=0,0,0,0")
     assert limits == [0]

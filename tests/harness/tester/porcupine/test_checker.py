@@ -73,7 +73,7 @@ def get(client: int, value: str, version: int, start: float, end: float) -> Oper
 # -------------------------------------------------------------- agreement
 
 
-@pytest.mark.exhaustive(but=["cas"])
+@pytest.mark.slow
 @pytest.mark.parametrize("kind", MODELS)
 def test_every_method_agrees_with_brute_force(kind: str) -> None:
     model = MODELS[kind]()
@@ -86,6 +86,7 @@ def test_every_method_agrees_with_brute_force(kind: str) -> None:
     assert verdicts == {True, False}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("kind", MODELS)
 def test_the_general_search_agrees_with_the_textbook_search(kind: str) -> None:
     model = MODELS[kind]()
@@ -95,6 +96,7 @@ def test_the_general_search_agrees_with_the_textbook_search(kind: str) -> None:
         assert not wrong, (wrong, legal, history)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("kind", MODELS)
 def test_a_generated_history_is_judged_as_by_brute_force(kind: str) -> None:
     model = MODELS[kind]()
@@ -107,6 +109,7 @@ def test_a_generated_history_is_judged_as_by_brute_force(kind: str) -> None:
     judge()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("kind", MODELS)
 def test_the_order_in_which_operations_are_listed_does_not_matter(kind: str) -> None:
     model = MODELS[kind]()
@@ -231,6 +234,7 @@ def test_an_illegal_history_is_explained_in_one_sentence(name: str) -> None:
     assert info.culprit is not None
 
 
+@pytest.mark.slow
 def test_the_culprit_is_what_returned_first_of_all_that_cannot_be_placed() -> None:
     """Without it, or anything returning later, the history is legal."""
     for kind in ("cas", "string"):
@@ -263,6 +267,7 @@ def _lost(operation: Operation) -> Operation:
 # -------------------------------------------------------------- evidence for a verdict
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("kind", MODELS)
 @pytest.mark.parametrize("size", [60, 700])
 def test_linearizations_are_verified(kind: str, size: int) -> None:
@@ -316,6 +321,7 @@ def _events(history: list[Operation]) -> list[Event]:
     ]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("kind", MODELS)
 def test_events_are_judged_as_operations_are(kind: str) -> None:
     model = MODELS[kind]()
@@ -330,6 +336,7 @@ def test_events_are_judged_as_operations_are(kind: str) -> None:
         assert sum(map(len, info.partitions)) == len(history)
 
 
+@pytest.mark.slow
 def test_without_a_timeout_there_is_a_verdict_and_with_one_there_may_be_none() -> None:
     hard = [write(n, n % 7, 0, 100) for n in range(40)] + [read(100 + n, n % 7, 0, 100) for n in range(40)]
     hard.append(read(200, 8, 101, 102))
@@ -342,7 +349,7 @@ def test_without_a_timeout_there_is_a_verdict_and_with_one_there_may_be_none() -
     assert check_operations(register_model(), hard) is ILLEGAL
 
 
-@pytest.mark.exhaustive(but=["cas-5000"])
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("kind", "operations"), [("kv", 100_000), ("register", 5_000), ("cas", 5_000), ("string", 500)]
 )
@@ -356,6 +363,7 @@ def test_long_histories_need_no_recursion(kind: str, operations: int) -> None:
         sys.setrecursionlimit(limit)
 
 
+@pytest.mark.slow
 def test_many_clients_on_few_values_are_decided() -> None:
     for clients, seed in ((20, 1), (30, 2)):
         history = simulate("register", seed=seed, operations=1000, clients=clients, values=5)
@@ -398,6 +406,7 @@ def _appending(**more: Any) -> Model:
     return Model(init=list, step=step, **more)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "more",
     [
@@ -434,6 +443,7 @@ def test_the_example_in_the_documentation_holds() -> None:
     assert doctest.testmod(tester.porcupine) == (0, 3)
 
 
+@pytest.mark.slow
 def test_the_package_stands_alone() -> None:
     program = (
         "import sys, tester.porcupine\n"

@@ -25,6 +25,7 @@ def only(model, operations, kept):
     ]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", [*MODELS, *OBJECTS])
 def test_the_named_answers_are_illegal_together_and_legal_without_any_of_them(name):
     count = 0

@@ -35,6 +35,7 @@ def test_the_limit_holds_however_slow_a_step_is(monkeypatch, count, has_choice):
     assert 2 <= 0.02 * len(steps) < 2.3
 
 
+@pytest.mark.slow
 def test_the_search_of_a_legal_history_keeps_few_operations_open():
     check = partition_check.PartitionCheck(
         MODELS["cas"](), simulate("cas", seed=1, operations=6000, values=5, lost=0.1)

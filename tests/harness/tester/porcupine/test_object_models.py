@@ -21,7 +21,7 @@ from tests.harness.tester.porcupine.object_histories import OBJECTS, legal, shak
 EACH = pytest.mark.parametrize("name", OBJECTS)
 
 
-@pytest.mark.exhaustive(but=["general search-counter"])
+@pytest.mark.slow
 @EACH
 @pytest.mark.parametrize("search", ["general search", "textbook search"])
 def test_verdicts_are_those_of_the_definition(name, search, monkeypatch):
@@ -40,6 +40,7 @@ def test_verdicts_are_those_of_the_definition(name, search, monkeypatch):
     assert seen == {CheckResult.OK, CheckResult.ILLEGAL}
 
 
+@pytest.mark.slow
 @EACH
 def test_a_long_run_of_the_real_object_is_legal_also_from_a_file(name, tmp_path):
     save_history(tmp_path / "history", name.replace("_", "-"), legal(name, 1, 1000))

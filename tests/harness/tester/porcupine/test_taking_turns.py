@@ -73,6 +73,7 @@ def test_a_long_easy_history_needs_no_general_search(kind):
     assert check.verdict is CheckResult.OK
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("model", "history"),
     [
@@ -98,6 +99,7 @@ def test_the_textbook_search_gets_long_turns_in_a_built_in_model_without_foresig
     assert decided(queue_model(), history, turns=3).verdict is CheckResult.OK
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("model", "history"),
     [
@@ -132,6 +134,7 @@ def test_the_textbook_search_waits_longer_if_it_is_far_behind():
     assert check._textbook.steps < 5_000
 
 
+@pytest.mark.slow
 def test_states_without_a_hash_are_not_compared_with_all_earlier_ones():
     comparisons = itertools.count()
     model = Model(
@@ -161,6 +164,7 @@ def test_the_textbook_search_stays_exact_when_it_empties_its_memo(model, text, r
 # -------------------------------------------------------------- evidence
 
 
+@pytest.mark.slow
 def test_the_culprit_of_a_long_history_is_named_even_if_only_the_textbook_search_has_reached_it(monkeypatch):
     monkeypatch.setattr(checker, "_REST_BUDGET", 500)
     history = [append(0, "a", 2 * n, 2 * n + 1) for n in range(2_100)]

@@ -91,9 +91,10 @@ def random_cell(seed):
     ]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("make", "seeds"),
-    [(random_machine, 600), (random_cell, 40), pytest.param(random_cell, 600, marks=pytest.mark.exhaustive)],
+    [(random_machine, 600), (random_cell, 40), pytest.param(random_cell, 600, marks=pytest.mark.weekly)],
 )
 def test_each_search_agrees_with_brute_force(make, seeds):
     verdicts = Counter()
@@ -117,6 +118,7 @@ def counted(most_steps) -> Model:
     return replace(model, step=lambda *args: (next(steps), model.step(*args))[1])
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("method", "values", "effective"), [("write", 10**6, 0.5), ("write", 5, 0.5), ("add", 1, 0.5), ("append", 999, 0)]
 )
@@ -125,7 +127,8 @@ def test_a_legal_history_with_hundreds_of_unknown_outcomes_takes_few_steps(metho
     assert check_operations(counted(20_000), history) is CheckResult.OK
 
 
-@pytest.mark.parametrize("count", [100, pytest.param(600, marks=pytest.mark.exhaustive)])
+@pytest.mark.slow
+@pytest.mark.parametrize("count", [100, pytest.param(600, marks=pytest.mark.weekly)])
 @pytest.mark.parametrize("seen", ["never", "twice"])
 def test_a_wrong_read_after_many_unknown_writes_is_named(count, seen):
     history = history_of(1, ["read", "write", "write"], count, values=10**6, spread=2)
@@ -163,6 +166,7 @@ class Wrapped:
     value: object
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "equal_values",
     [(1, 1.0), (0, False), ((1,), (True,)), (Wrapped(1), Wrapped(1.0))],

@@ -40,6 +40,7 @@ def get(call, end, key, value="", version=0):
     )
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(2))
 def test_it_agrees_with_brute_force(seed):
     draw, seen = random.Random(seed), Counter()
@@ -53,6 +54,7 @@ def test_it_agrees_with_brute_force(seed):
     assert min(seen[True], seen[False]) > 200
 
 
+@pytest.mark.slow
 def test_the_search_agrees_with_a_truth_table():
     draw, seen, variables = random.Random(1), Counter(), range(1, 9)
     rows = [set(row) for row in product(*((each, -each) for each in variables))]
@@ -66,12 +68,14 @@ def test_the_search_agrees_with_a_truth_table():
     assert min(seen[True], seen[False]) > 10
 
 
+@pytest.mark.slow
 def test_the_timeout_ends_a_hard_search():
     seats = [range(1 + 14 * guest, 15 + 14 * guest) for guest in range(15)]
     unshared = [(-one, -other) for seat in zip(*seats, strict=True) for one, other in combinations(seat, 2)]
     assert check_operations_verbose(MODEL, formula_history([*seats, *unshared]), timeout=0.2)[0] is CheckResult.UNKNOWN
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("fault", FAULTS)
 def test_a_fault_among_many_open_choices_is_found_and_named_alone(fault, monkeypatch):
     history = long_history(random.Random(1), clients=10, keys=10, length=600, lost=0.4, fault=fault)
@@ -145,6 +149,7 @@ def test_a_conflict_needs_a_rival(rival, late, is_legal):
     assert (check_operations(transaction_model(late=late), history) is CheckResult.OK) == is_legal
 
 
+@pytest.mark.slow
 def test_a_long_history_is_decided_without_a_step_of_the_model():
     history = long_history(random.Random(1), clients=30, keys=100, length=5000)
     model = replace(MODEL, step=lambda *_: pytest.fail("a search has begun"))

@@ -247,7 +247,7 @@ def reds(page: Any) -> int:
     )
 
 
-@pytest.mark.exhaustive
+@pytest.mark.weekly
 @IN_LIGHT_AND_DARK
 def test_a_browser_shows_an_illegal_history(show):
     info = checked(STALE)
@@ -267,6 +267,7 @@ def test_a_browser_shows_an_illegal_history(show):
     assert "✗ part of the contradiction" in page.locator("#tip").inner_text()
 
 
+@pytest.mark.slow
 @IN_LIGHT_AND_DARK
 def test_a_browser_shows_a_legal_history(show):
     page = show(checked([write(0, 1, 0, 10), read(1, 1, 5, 20), read(0, 1, 12, 30)]))
@@ -281,6 +282,7 @@ def test_a_browser_shows_a_legal_history(show):
     assert reds(page) == 0
 
 
+@pytest.mark.slow
 def test_keys_zoom_and_the_axis_changes(show):
     page = show(checked(STALE))
     picture = page.locator("#chart").screenshot
@@ -308,6 +310,7 @@ BETWEEN_DOTS = """async () => {
 """The px from the first linearization point to the second, in the next frame."""
 
 
+@pytest.mark.slow
 def test_a_tap_shows_an_operation_two_fingers_zoom_and_the_right_button_does_not_move(show):
     page = show(checked([write(0, 1, 0, 10), read(1, 1, 5, 20)]))
     fingers = page.context.new_cdp_session(page)
@@ -336,7 +339,7 @@ def test_a_tap_shows_an_operation_two_fingers_zoom_and_the_right_button_does_not
     assert page.evaluate(BETWEEN_DOTS) == pytest.approx(apart * 400 / 300, abs=1)
 
 
-@pytest.mark.exhaustive
+@pytest.mark.weekly
 def test_clicking_an_operation_shows_the_longest_order_with_it(show):
     info = LinearizationInfo([STALE[:5]], [[[0, 1, 2, 3], [0, 1, 4]]], "why", (0, 4))
     page = show(info)
@@ -350,6 +353,7 @@ def test_clicking_an_operation_shows_the_longest_order_with_it(show):
     assert "4 of 5 operations" in page.locator("#partial option:checked").inner_text()
 
 
+@pytest.mark.slow
 def test_a_browser_shows_hostile_texts_as_they_are(show):
     value = "".join(HOSTILE.values())
     history = [Operation(value, StringKvInput("put", value, value), 0, StringKvOutput(), 1)]
@@ -359,6 +363,7 @@ def test_a_browser_shows_hostile_texts_as_they_are(show):
     assert shown == string_kv_model().describe_operation(history[0].input, history[0].output)
 
 
+@pytest.mark.slow
 def test_a_browser_shows_ten_thousand_operations_and_none(show):
     history = [write(number % 40, number, number * 10, number * 10 + 350) for number in range(10_000)]
     info = LinearizationInfo([history], [[list(range(10_000))]])
@@ -369,5 +374,6 @@ def test_a_browser_shows_ten_thousand_operations_and_none(show):
     assert page.locator("#explanation").inner_text() == "The history has no operations."
 
 
+@pytest.mark.slow
 def test_the_checker_agrees_with_the_samples():
     assert check_operations_verbose(register_model(), STALE)[0] is CheckResult.ILLEGAL

@@ -42,6 +42,7 @@ SLIPS = [
 ]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("place", "slip"), SLIPS)
 def test_a_slip_with_a_provided_object(tmp_path, place, slip):
     test, file, statement = PLACES[place]

@@ -11,6 +11,8 @@ from tests.harness.conftest import ROOT
 from tests.harness.solutions import NOT_OF_THE_LAB, attempt, plant_mutant
 from tests.harness.verdicts import assert_breaks, golden
 
+pytestmark = pytest.mark.slow
+
 CREATION = "        self.raft = Raft(peers, me, persister, self.apply_ch)\n"
 SUBCLASS = [
     "class Own(Raft):",

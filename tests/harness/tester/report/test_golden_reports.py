@@ -97,7 +97,6 @@ def rebuilt(case):
     return RebuiltReport(case, failure)
 
 
-@pytest.mark.quick
 @pytest.mark.parametrize("name", NAMES)
 def test_the_report_is_as_in_its_golden_file(name):
     report = rebuilt(case_of(name))
@@ -123,8 +122,7 @@ def test_no_setting_of_the_terminal_changes_a_rebuilt_report(monkeypatch):
     assert (report.default(), report.full()) == texts
 
 
-@pytest.mark.matrix
-@pytest.mark.exhaustive(but=["2C-log-not-restored", "over_http"])
+@pytest.mark.slow
 @pytest.mark.parametrize("name", NAMES)
 def test_a_rebuilt_report_is_to_the_letter_what_pytest_prints_and_saves(tmp_path, name):
     case = case_of(name)

@@ -28,10 +28,12 @@ def kind_by_rule():
     return json.loads(subprocess.check_output([sys.executable, "-c", PRINT_RULES, *modules], cwd=ROOT))
 
 
+@pytest.mark.slow
 def test_the_rows_are_those_of_the_labs_rules(kind_by_rule):
     assert TOPICS.keys() == kind_by_rule.keys(), "give each rule a row in tester/report/topics.py"
 
 
+@pytest.mark.slow
 def test_only_a_rule_of_progress_can_be_stuck(kind_by_rule):
     assert {kind_by_rule[name] for name, topic in TOPICS.items() if topic.failure == "stuck"} == {"progress"}
 

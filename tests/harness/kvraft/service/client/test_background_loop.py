@@ -4,9 +4,12 @@ from __future__ import annotations
 
 import threading
 
+import pytest
+
 from kvraft.service.client.background_loop import BackgroundLoop
 
 
+@pytest.mark.slow
 def test_what_was_begun_earlier_comes_first_though_other_threads_submit_calls():
     loop, done, busy = BackgroundLoop(), [], threading.Event()
 

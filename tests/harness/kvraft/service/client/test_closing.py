@@ -24,6 +24,7 @@ def open_streams(cluster):
     return len(clients.streams), len(clients.watches)
 
 
+@pytest.mark.slow
 def test_close_ends_a_watch_that_waits_and_one_that_nobody_reads(local):
     cluster = local(1)
     with ThreadPoolExecutor() as pool, cluster.client(timeout=60) as client:
@@ -80,6 +81,7 @@ def test_a_call_that_its_caller_cancels_stays_cancelled(unused_address):
     assert asyncio.run(main()).cancelled()
 
 
+@pytest.mark.slow
 def test_a_dropped_client_warns_and_releases_its_stream(local):
     cluster = local(1)
     clients = [cluster.client(timeout=60)]
@@ -93,6 +95,7 @@ def test_a_dropped_client_warns_and_releases_its_stream(local):
     eventually(lambda: open_streams(cluster) == (0, 0))
 
 
+@pytest.mark.slow
 @pytest.mark.filterwarnings("ignore::ResourceWarning")
 def test_a_dropped_client_finishes_what_it_has_begun(local):
     cluster = local(1)

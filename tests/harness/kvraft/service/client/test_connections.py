@@ -38,6 +38,7 @@ def opened(monkeypatch) -> Iterator[list[weakref.ref[Any]]]:
     gc.enable()
 
 
+@pytest.mark.slow
 def test_a_node_that_does_not_lead_is_asked_again_over_the_same_connection(local, opened):
     cluster = local(0)
     cluster.peers = [cluster.spare_address() for _ in range(3)]
@@ -49,6 +50,7 @@ def test_a_node_that_does_not_lead_is_asked_again_over_the_same_connection(local
     eventually(lambda: opened[0]() is None)
 
 
+@pytest.mark.slow
 def test_what_is_given_up_is_closed_at_once(opened):
     """The nodes accept connections and never answer, as if the network dropped all packets."""
     with socket.create_server(("127.0.0.1", 0)) as silent, socket.create_server(("127.0.0.1", 0)) as other:
@@ -61,6 +63,7 @@ def test_what_is_given_up_is_closed_at_once(opened):
         eventually(lambda: all(each() is None for each in opened))  # the thread of the event loop releases the last one
 
 
+@pytest.mark.slow
 def test_a_client_leaves_a_node_that_reads_nothing(local):
     """More is sent to it than the connection buffers, so that sending blocks."""
     cluster = local(1)
@@ -70,6 +73,7 @@ def test_a_client_leaves_a_node_that_reads_nothing(local):
         assert client.get("key-9")[1] == 1
 
 
+@pytest.mark.slow
 def test_an_answer_that_takes_long_is_waited_for():
     """Over a slow link, a long value takes longer than a client waits for a silent leader."""
 
@@ -82,6 +86,7 @@ def test_an_answer_that_takes_long_is_waited_for():
         assert client.put("a", "1", 0) is Err.OK
 
 
+@pytest.mark.slow
 def test_what_waits_behind_operations_that_had_their_time_is_asked_elsewhere(local, monkeypatch):
     monkeypatch.setattr("kvraft.service.client.dispatcher.MOST_UNANSWERED", 2)
     cluster = local(1)
@@ -108,6 +113,7 @@ def test_a_put_that_is_refused_when_sent_again_may_have_been_done(local):
             client.put("a", "1", 0)
 
 
+@pytest.mark.slow
 def test_an_address_that_is_given_twice_is_one():
     with socket.socket() as taken:
         taken.bind(("127.0.0.1", 0))
@@ -116,6 +122,7 @@ def test_an_address_that_is_given_twice_is_one():
             client.get("a")
 
 
+@pytest.mark.slow
 def test_what_a_client_asked_that_has_hung_up_is_not_begun(local):
     cluster = local(1)
     cluster.leader()

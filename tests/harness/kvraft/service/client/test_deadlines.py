@@ -61,6 +61,7 @@ def output_of(program, nodes, **variables):
     return done.stdout
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("program", "printed"),
     [
@@ -86,6 +87,7 @@ def test_a_call_after_a_fork_or_at_the_exit_ends(local, program, printed):
     assert output.startswith(printed), output
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("fork_support", ["1", "0"], ids=["default", "without-fork-handlers"])
 def test_children_are_answered_after_failed_and_closed_connections(local, unused_address, fork_support):
     program = "for _ in range(10): asyncio.run(get()); fork(lambda: asyncio.run(get()))"
@@ -128,6 +130,7 @@ fork(lambda: asyncio.run(get()))
 """
 
 
+@pytest.mark.slow
 def test_errors_and_watches_that_a_program_keeps_do_not_prevent_a_fork(local, unused_address):
     *errors, child = output_of(KEEPS, [*local(1).peers, unused_address()]).splitlines()
 
@@ -152,6 +155,7 @@ def test_green_threads_are_refused_by_name(unused_address, monkeypatch, module, 
             attempt()
 
 
+@pytest.mark.slow
 def test_a_timeout_names_the_fork_only_in_the_child(local, unused_address):
     program = f"""
 def time_out():

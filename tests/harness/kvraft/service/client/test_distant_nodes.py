@@ -15,6 +15,8 @@ from kvraft.service.client.route import ATTEMPT_SECONDS
 from kvraft.service.consensus.timing import Timing
 from tests.harness.kvraft.conftest import on_loop
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.fixture
 def links(local, monkeypatch):

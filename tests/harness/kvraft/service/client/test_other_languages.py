@@ -20,6 +20,8 @@ from kvraft.service.node.settings import Limits
 from tests.harness.kvraft.conftest import LocalCluster, on_loop
 from tests.harness.waiting import eventually
 
+pytestmark = pytest.mark.slow
+
 FINAL = {"UNAUTHENTICATED", "PERMISSION_DENIED", "INVALID_ARGUMENT", "UNIMPLEMENTED"}
 
 
@@ -141,7 +143,7 @@ def test_a_started_put_takes_effect_after_the_client_has_given_up(local):
     assert on_loop(StubClient(cluster.peers).get("a")) == ("second", 2)
 
 
-@pytest.mark.exhaustive
+@pytest.mark.weekly
 def test_a_get_of_the_python_client_is_never_in_doubt_either(local):
     cluster = local()
     fault = StopsFollowers(cluster)
@@ -181,7 +183,7 @@ def test_a_put_that_was_answered_busy_did_nothing(local):
     eventually(is_busy)
 
 
-@pytest.mark.exhaustive
+@pytest.mark.weekly
 def test_every_certain_result_is_true_while_leaders_are_killed(local):
     """Each put appends a word of its own, so the last value lists the puts that took effect."""
     cluster = local()

@@ -100,7 +100,7 @@ def test_a_wait_for_the_disk_does_not_count_as_a_response_time(confirmed_at, sam
     assert len(seen) == samples
 
 
-@pytest.mark.exhaustive
+@pytest.mark.weekly
 @pytest.mark.parametrize("nodes", [1, 3])
 def test_a_first_put_that_takes_longer_than_the_limit_has_a_definite_result(local, monkeypatch, nodes):
     """The nodes share the client's event loop, so a stall of the machine stops the client's timeout too."""
@@ -118,6 +118,7 @@ def test_a_first_put_that_takes_longer_than_the_limit_has_a_definite_result(loca
     assert result is Err.OK
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "status",
     [
@@ -134,6 +135,7 @@ def test_a_client_leaves_a_silent_node_unless_it_is_a_busy_leader_with_a_majorit
         assert client.put("a", "1", 0, timeout=60) is Err.OK
 
 
+@pytest.mark.slow
 def test_a_client_leaves_a_slow_leader_that_then_hangs():
     confirmations = iter(range(2))
 
@@ -144,6 +146,7 @@ def test_a_client_leaves_a_slow_leader_that_then_hangs():
         assert client.put("a", "1", 0, timeout=60) is Err.OK
 
 
+@pytest.mark.slow
 @pytest.mark.usefixtures("patient_clients")
 @pytest.mark.parametrize(("value", "is_idle"), [("1", False), ("x" * 5000, True)], ids=["busy", "value on its way"])
 def test_a_timeout_says_what_the_leader_has_reported(value, is_idle):
@@ -158,6 +161,7 @@ def test_a_timeout_says_what_the_leader_has_reported(value, is_idle):
         eventually(lambda: error() == f"no answer in time: {node} is the leader, but its disk hangs")
 
 
+@pytest.mark.slow
 def test_a_leader_says_that_it_lacks_a_majority_before_it_steps_down(local):
     cluster = local()
     rafts = [cluster.node(number).raft for number in range(3)]

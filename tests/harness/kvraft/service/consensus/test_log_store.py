@@ -56,6 +56,7 @@ def test_what_was_saved_is_found(tmp_path):
     assert reopened(tmp_path) == (2, 3, 0, 0, [(1, b"a"), (2, b"c"), (2, None)]), "opening changes nothing"
 
 
+@pytest.mark.slow
 def test_a_log_that_is_replaced_by_a_snapshot_is_begun_anew(tmp_path):
     opened = Opened(tmp_path, log_limit=1000)
     opened.save(1, 0, 0, 0, 1, [(1, b"x" * 500)] * 4)
@@ -244,6 +245,7 @@ def test_a_save_is_not_acknowledged_if_the_log_is_overwritten_meanwhile(tmp_path
     assert str(log) in str(opened.failures[0])
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("function", ["stat", "pread"])
 def test_a_check_that_fails_for_a_while_is_no_loss(tmp_path, monkeypatch, function):
     losses = []

@@ -9,9 +9,13 @@ from collections import Counter
 from pathlib import Path
 from typing import Any
 
+import pytest
+
 from kvraft.service import Listener, Node, Operation, Settings, Transport
 from kvraft.service import kvraft_pb2 as pb
 from tests.harness.kvraft.conftest import PATIENT, environment, on_loop
+
+pytestmark = pytest.mark.slow
 
 
 class Wire(Transport):

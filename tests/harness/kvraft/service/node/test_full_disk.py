@@ -60,6 +60,7 @@ def test_the_amounts_follow_the_sizes_of_the_log_and_the_snapshot(tmp_path, numb
     assert explain_disk_error(other := OSError(errno.ETIMEDOUT, "hung"), settings) is other
 
 
+@pytest.mark.slow
 def test_a_start_on_a_full_disk_leaves_no_temporary_file_and_loses_nothing(local):
     cluster = local(1)
     with cluster.client(timeout=60) as client:
@@ -84,6 +85,7 @@ def test_a_small_file_that_cannot_be_replaced_leaves_no_temporary_file(tmp_path,
     assert {path.name: path.read_bytes() for path in tmp_path.iterdir()} == {"seen.json": b"old"}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("nodes", [1, 3], ids=["taken", "received"])
 def test_a_snapshot_that_does_not_fit_gets_one_line(local, caplog, nodes):
     cluster = local(nodes, snapshot_bytes=300)
@@ -103,6 +105,7 @@ def test_a_snapshot_that_does_not_fit_gets_one_line(local, caplog, nodes):
     assert complaints(caplog) == [(f"node 0 stops: {failure}", None)]
 
 
+@pytest.mark.slow
 def test_a_fresh_file_system_counts_as_empty_but_not_as_the_lost_log(local, tmp_path):
     data = tmp_path / "mounted"
     for folder in (data, data / "raft"):

@@ -52,6 +52,7 @@ def gets(ids, keys, reads=pb.INDEX):
     return pb.OperationBatch(gets=[pb.Gets(ids=ids, keys=keys, reads=reads)])
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("reads", MODES)
 def test_each_get_has_its_own_answer(local, reads):
     cluster = local(limits=Limits(key_bytes=10))
@@ -66,6 +67,7 @@ def test_each_get_has_its_own_answer(local, reads):
         assert futures[4].result() == ("2", 2, Err.OK)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("reads", [pb.INDEX, pb.LOG])
 def test_answers_fit_into_what_a_client_receives(local, reads):
     """By default a gRPC client accepts at most 4 MB in a message."""
@@ -80,6 +82,7 @@ def test_answers_fit_into_what_a_client_receives(local, reads):
         assert [len(each.result()[0]) for each in later] == [1_000_000] * 20
 
 
+@pytest.mark.slow
 def test_a_client_that_takes_no_answers_is_not_read_for_ever(local):
     """Otherwise its answers would fill the node's memory."""
     cluster = local(1)
@@ -106,6 +109,7 @@ def test_a_client_that_takes_no_answers_is_not_read_for_ever(local):
         assert client.get("a")[1] == 1
 
 
+@pytest.mark.slow
 def test_a_follower_refuses_each(local):
     cluster = local()
     cluster.leader()
@@ -113,6 +117,7 @@ def test_a_follower_refuses_each(local):
     assert found == {7: ("WRONG_LEADER", "", 0), 8: ("WRONG_LEADER", "", 0)}
 
 
+@pytest.mark.slow
 def test_a_get_that_is_wrong_is_told_so_by_a_follower_too(local):
     cluster = local(limits=Limits(key_bytes=10))
     follower = cluster.peers[cluster.followers()[0]]
@@ -168,6 +173,7 @@ class Leader:
             self.soon.pop()()
 
 
+@pytest.mark.slow
 def test_of_too_many_gets_some_are_refused_for_now(local):
     cluster = local(limits=Limits(operations=5))
     leader = cluster.peers[cluster.leader()]
@@ -179,6 +185,7 @@ def test_of_too_many_gets_some_are_refused_for_now(local):
         assert {future.result() for future in futures} == {("", 0, Err.NO_KEY)}, "in the end all are answered"
 
 
+@pytest.mark.slow
 def test_gets_that_are_no_columns_end_the_stream(local):
     cluster = local()
     leader = cluster.peers[cluster.leader()]
@@ -187,6 +194,7 @@ def test_gets_that_are_no_columns_end_the_stream(local):
     assert ask(leader, gets([1], ["a"]), answers=1) == {1: ("NO_KEY", "", 0)}
 
 
+@pytest.mark.slow
 def test_a_listener_hears_of_each_get(local):
     cluster = local()
     heard: Counter[tuple[str, str]] = Counter()

@@ -46,6 +46,7 @@ def watching(store, key):
     return events
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(5))
 def test_a_view_shows_what_a_copy_would(seed, monkeypatch):
     monkeypatch.setattr(table, "KEYS_A_SLICE", seed + 1)
@@ -69,6 +70,7 @@ def test_a_view_shows_what_a_copy_would(seed, monkeypatch):
     assert real.views.keys() == views.keys()
 
 
+@pytest.mark.slow
 def test_a_snapshot_of_the_store_is_the_store():
     store, other = filled((f"key-{number}", "ä" * (number % 5)) for number in range(4001)), ServiceStore()
     data = b"".join(pieces(store))
@@ -90,6 +92,7 @@ def test_long_values_make_short_pieces_and_watchers_hear_of_the_snapshots_index(
     assert asyncio.run(load()) == [pb.WatchEvent(key="key-7", value="x" * 300_000, version=1, index=42, is_change=True)]
 
 
+@pytest.mark.slow
 def test_parts_may_come_twice_and_a_snapshot_between_them():
     keys = [(f"key {number:04}", "v", number + 1) for number in range(4500)]
     parts = [pb.RestoreRequest(attempt="a", number=number, part=part) for number, part in enumerate(parts_of(keys))]
@@ -111,6 +114,7 @@ def test_parts_may_come_twice_and_a_snapshot_between_them():
     asyncio.run(restore())
 
 
+@pytest.mark.slow
 def test_no_turn_of_the_event_loop_grows_with_the_store(monkeypatch):
     """The work of a turn is counted in calls and in blocks of memory, which a busy machine does not change."""
     monkeypatch.setattr(table, "KEYS_A_SLICE", 50)

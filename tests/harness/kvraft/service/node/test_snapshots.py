@@ -50,6 +50,7 @@ def appended(node: Node, first: int, count: int, *, uncommitted: int = 0) -> asy
     return reply
 
 
+@pytest.mark.slow
 def test_a_sender_that_leaves_before_its_snapshot_is_durable_holds_up_nobody(follower, monkeypatch):
     disk = BadDisk()
     node = follower(lambda place: FaultyFiles(place, disk))
@@ -108,6 +109,7 @@ async def finish_work(node: Node) -> None:
             await asyncio.sleep(0.001)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("uncommitted", "is_killed", "expected"),
     [(0, False, [3, 6]), (1, False, [3, 5]), (3, False, [3]), (0, True, [3])],
@@ -178,7 +180,7 @@ def one_without(cluster: LocalCluster, *, megabytes: int) -> int:
     return away
 
 
-@pytest.mark.exhaustive
+@pytest.mark.weekly
 def test_a_disk_that_has_no_room_for_a_snapshot_stops_its_node(local):
     """The snapshot has more pieces than the node buffers for the disk."""
     cluster = local(snapshot_bytes=20_000)
@@ -194,6 +196,7 @@ def test_a_disk_that_has_no_room_for_a_snapshot_stops_its_node(local):
     assert "No space left on device" in str(cluster.node(away).failed.result())
 
 
+@pytest.mark.slow
 def test_a_long_snapshot_may_take_long(local, monkeypatch):
     """The disk takes longer than the limit for a short snapshot."""
     monkeypatch.setattr("kvraft.service.net.links.SNAPSHOT_SECONDS", 0.2)
@@ -205,6 +208,7 @@ def test_a_long_snapshot_may_take_long(local, monkeypatch):
     eventually(lambda: cluster.node(away).raft.log.last_included_index > 5)
 
 
+@pytest.mark.slow
 def test_a_log_that_a_follower_needs_after_its_snapshot_waits_for_it(local, monkeypatch):
     cluster = local(snapshot_bytes=20_000)
     may_go_on, installed = threading.Event(), []
@@ -244,6 +248,7 @@ def test_a_log_that_a_follower_needs_after_its_snapshot_waits_for_it(local, monk
     assert len(installed) == 1
 
 
+@pytest.mark.slow
 def test_a_log_does_not_wait_for_ever(local, monkeypatch):
     cluster = local(snapshot_bytes=20_000)
     leader = cluster.node(cluster.leader())

@@ -37,6 +37,7 @@ def put_and_check(client: Client, nodes: list[str], value: str, version: int) ->
     assert client.get("a", timeout=60) == (value, version + 1, Err.OK)
 
 
+@pytest.mark.slow
 def test_histories_are_linearizable_while_leaders_are_killed(processes):
     cluster = processes(3, "--snapshot-bytes", "20000")
     history: list[Operation] = []
@@ -130,6 +131,7 @@ def test_commands_and_their_exit_codes(local):
     assert done.stdout.count("does not answer") == 2
 
 
+@pytest.mark.slow
 def test_commands_that_cannot_be_done(unused_address):
     nobody = unused_address()
     done = kvraft("get", "a", "--nodes", nobody, "--timeout", "0.5")
@@ -146,6 +148,7 @@ def test_commands_that_cannot_be_done(unused_address):
         assert text in done.stderr
 
 
+@pytest.mark.slow
 def test_ctrl_c_ends_a_watch_in_order(local):
     cluster = local(1)
     with cluster.client() as client:
@@ -187,6 +190,7 @@ with Client(sys.argv[1:]) as client:
 """
 
 
+@pytest.mark.slow
 @pytest.mark.skipif(os.name != "posix", reason="signals")
 def test_ctrl_c_ends_a_wait_at_whatever_moment_it_comes(unused_address):
     command = [sys.executable, "-W", "always", "-c", INTERRUPTED, unused_address()]
@@ -194,6 +198,7 @@ def test_ctrl_c_ends_a_wait_at_whatever_moment_it_comes(unused_address):
     assert (done.returncode, done.stdout, done.stderr) == (0, "the client still works\n", "")
 
 
+@pytest.mark.slow
 def test_sigterm_ends_a_node_in_order(processes):
     cluster = processes(3)
     with Client(cluster.peers) as client:
@@ -235,6 +240,7 @@ def test_a_cluster_in_one_command(tmp_path, patient_clients):
     assert "holds a cluster of 3 nodes, not of 5" in done.stderr
 
 
+@pytest.mark.slow
 def test_a_cluster_that_is_told_to_end_as_it_begins_leaves_no_node(tmp_path):
     command = [sys.executable, "-m", "kvraft", "cluster", "--nodes", "5", "--data", str(tmp_path / "data")]
     with subprocess.Popen(command, stdout=subprocess.DEVNULL, env=environment(), cwd=ROOT) as process:
@@ -244,6 +250,7 @@ def test_a_cluster_that_is_told_to_end_as_it_begins_leaves_no_node(tmp_path):
     assert processes_of(tmp_path) == []
 
 
+@pytest.mark.slow
 def test_a_cluster_that_is_killed_leaves_no_node_either(tmp_path):
     command = [sys.executable, "-m", "kvraft", "cluster", "--nodes", "3", "--data", str(tmp_path / "data")]
     with subprocess.Popen(command, stdout=subprocess.DEVNULL, env=environment(), cwd=ROOT) as process:
@@ -252,6 +259,7 @@ def test_a_cluster_that_is_killed_leaves_no_node_either(tmp_path):
     eventually(lambda: not processes_of(tmp_path), 30)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("command", ["serve", "cluster", "get", "put", "watch", "status", "transfer"])
 def test_help_says_what_a_command_does(command):
     result = kvraft(command, "--help")
@@ -265,12 +273,14 @@ def test_help_lists_every_command_and_a_misspelt_one_is_refused():
     assert kvraft("sevre").returncode == 2
 
 
+@pytest.mark.slow
 def test_a_node_imports_nothing_that_only_other_commands_need():
     program = "import sys, kvraft.cli; kvraft.cli.make_app('serve'); print(*sys.modules)"
     done = subprocess.run([sys.executable, "-c", program], capture_output=True, text=True, cwd=ROOT, check=True)
     assert not {"rich", "tester", "kvraft.bench", "kvraft.load", "kvraft.scenarios"} & set(done.stdout.split())
 
 
+@pytest.mark.slow
 def test_a_node_paused_for_long_comes_back(processes):
     cluster = processes(3)
     with Client(cluster.peers) as client:

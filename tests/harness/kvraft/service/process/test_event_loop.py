@@ -10,6 +10,8 @@ import pytest
 from kvraft.grpc_environment import grpc_environment
 from tests.harness.kvraft.conftest import environment
 
+pytestmark = pytest.mark.slow
+
 SERVES = """
 import grpc.aio
 from kvraft.service.process.event_loop import run
@@ -49,7 +51,7 @@ print(os.environ.get("GRPC_VERBOSITY"))
 """
 
 
-@pytest.mark.exhaustive
+@pytest.mark.weekly
 @pytest.mark.parametrize("verbosity", [None, "INFO"])
 def test_grpc_prints_its_notes_only_for_a_program_that_asks_for_them(verbosity):
     variables = environment() | ({"GRPC_VERBOSITY": verbosity} if verbosity else {})

@@ -20,10 +20,13 @@ PEERS = ["a:1", "b:1", "c:1"]
 
 
 def status(number: int, leader: int | None = 0, *, hears: tuple[int, ...] = (0, 1, 2), **fields):
-    """What a node of three says; without `members`, as the oldest program does."""
+    """What a node of three says."""
+    members = pb.Members(members=[pb.Member(id=peer, address=PEERS[peer], is_voter=True) for peer in range(3)])
     peers = [pb.PeerStatus(id=peer, address=PEERS[peer], is_connected=peer in hears) for peer in range(3)]
     role, address = "leader" if number == leader else "follower", "" if leader is None else PEERS[leader]
-    return pb.StatusResponse(id=number, role=role, leader=address, peers=peers, **{"term": 2, **fields})
+    return pb.StatusResponse(
+        id=number, role=role, leader=address, peers=peers, **{"term": 2, "members": members, **fields}
+    )
 
 
 def client_of(answers):
@@ -66,6 +69,7 @@ def status_command(monkeypatch, client):
     return kvraft("status", "--nodes", ",".join(PEERS))
 
 
+@pytest.mark.slow
 def test_status_reports_broken_links_and_a_leader_that_only_the_operator_cannot_reach(monkeypatch):
     cases = {
         "all is well": [status(0), status(1), status(2)],
@@ -109,6 +113,7 @@ def test_a_number_is_never_taken_from_the_place_of_an_address():
     assert [row.id for row in Survey(client, ["b:2"], 1.0).rows] == [None]
 
 
+@pytest.mark.slow
 def test_status_and_transfer_need_only_one_address_and_tell_of_a_dead_node(local):
     cluster = local()
     leader, (alive, dead) = cluster.leader(), cluster.followers()
@@ -125,6 +130,7 @@ def test_status_and_transfer_need_only_one_address_and_tell_of_a_dead_node(local
         assert cluster.leader() == alive
 
 
+@pytest.mark.slow
 def test_a_transfer_that_is_begun_and_not_completed_fails(monkeypatch):
     client = client_of({address: status(number) for number, address in enumerate(PEERS)})
     client.__enter__.return_value = client

@@ -17,6 +17,8 @@ from kvraft.service.process.queued_stderr import MOST_MESSAGES
 from tests.harness.kvraft.conftest import environment
 from tests.harness.waiting import eventually
 
+pytestmark = pytest.mark.slow
+
 PATIENCE = 60
 
 SIGTERM_DURING_A_HUNG_FSYNC = """

@@ -21,6 +21,8 @@ from tester.clusters.run import Run
 from tests.harness.kvraft.service.simulated.service_mutants import MUTANTS, SEEDS
 from tests.harness.kvraft.service.simulated.service_storm import service_storm
 
+pytestmark = pytest.mark.slow
+
 
 def test_storm(lab_run: Run) -> None:
     """For `--runs`, `tester hunt` and `tester shrink`."""
@@ -42,7 +44,7 @@ def test_a_seed_repeats_its_storm() -> None:
     assert hash_of(3) != hash_of(2) == hash_of.__wrapped__(2)
 
 
-@pytest.mark.exhaustive
+@pytest.mark.weekly
 def test_storms_reach_every_part_of_the_node() -> None:
     seen: Counter[object] = Counter()
     wanted = {"Peers.install", "power loss", "lease", "index", ("log", "OK"), ("put", "OK"), "change", "recovery"}
@@ -69,8 +71,6 @@ def test_every_mutant_fits_the_code() -> None:
         compile(mutant.source(), mutant.file, "exec")
 
 
-@pytest.mark.matrix
-@pytest.mark.exhaustive(but=["appends-in-flight-count-as-acknowledged"])
 @pytest.mark.parametrize("name", MUTANTS)
 def test_a_storm_catches_the_mutant(name: str) -> None:
     """A change of the node or the simulator gives a seed another run. So other seeds are tried after the stored one."""

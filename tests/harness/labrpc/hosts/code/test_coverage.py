@@ -95,6 +95,7 @@ def test_a_missing_else_is_a_branch(probed):
     assert coverage.probes_in(*coverage.files) == range(len(coverage))
 
 
+@pytest.mark.slow
 def test_probes_change_no_run_and_leave_out_the_judges_servers():
     options, hashes = Options(covers=True), []
     for each in (Options(), options):
@@ -115,6 +116,7 @@ def test_probes_change_no_run_and_leave_out_the_judges_servers():
     coordinator.close()
 
 
+@pytest.mark.slow
 def test_misuse():
     with pytest.raises(UsageError, match="--servers threads only"):
         Options(covers=True, servers="processes")

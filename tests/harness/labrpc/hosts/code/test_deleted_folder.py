@@ -1,5 +1,7 @@
 """The fork server outlives the test that has started it, and so it may outlive its current folder."""
 
+import pytest
+
 from labrpc.hosts import fork_server
 from labrpc.hosts.code.project import Project
 from tester.clusters.own_cluster import ClassCluster
@@ -15,6 +17,7 @@ class Server:
 """
 
 
+@pytest.mark.slow
 def test_a_server_starts_after_the_folder_of_the_fork_server_was_deleted(tmp_path, monkeypatch):
     monkeypatch.setattr(fork_server, "_shared", {})
     folder = tmp_path / "deleted"

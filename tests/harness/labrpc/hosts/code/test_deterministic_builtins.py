@@ -85,6 +85,7 @@ def consistent(ordered: Any) -> None:
 # ------------------------------------------------------------------ operations without a change
 
 
+@pytest.mark.slow
 @given(kinds, items)
 def test_a_set_iterates_in_insertion_order(kind: Any, values: list[Any]) -> None:
     ordered = kind(values)
@@ -93,6 +94,7 @@ def test_a_set_iterates_in_insertion_order(kind: Any, values: list[Any]) -> None
     consistent(ordered)
 
 
+@pytest.mark.slow
 @given(kinds, items, items, st.sampled_from(OPERATORS), st.sampled_from(WRAPPINGS))
 @settings(max_examples=200)
 def test_operators_agree_with_builtin_sets(
@@ -107,6 +109,7 @@ def test_operators_agree_with_builtin_sets(
         consistent(ours)
 
 
+@pytest.mark.slow
 @given(
     kinds,
     items,
@@ -132,6 +135,7 @@ def in_order(op: Any, left: list[Any], right: list[Any]) -> list[Any]:
     return [item for item in first_of([*left, *right]) if item in members]
 
 
+@pytest.mark.slow
 @given(kinds, items, items, st.sampled_from(COMPARISONS), st.sampled_from(WRAPPINGS))
 @settings(max_examples=300)
 def test_comparisons_agree_with_builtin_sets(
@@ -143,6 +147,7 @@ def test_comparisons_agree_with_builtin_sets(
     assert outcome(lambda: op(make(), kind(left))) == outcome(lambda: op(make(), BUILTIN[kind](left)))
 
 
+@pytest.mark.slow
 @given(kinds, items, st.lists(st.tuples(items, st.sampled_from(WRAPPINGS)), max_size=3), st.sampled_from(METHODS))
 @settings(max_examples=200)
 def test_methods_agree_with_builtin_sets(kind: Any, values: list[Any], others: list[Any], method: str) -> None:
@@ -165,11 +170,13 @@ def test_methods_keep_the_order() -> None:
     assert list(OrderedFrozenSet("dacb").union("xa")) == [*"dacbx"]
 
 
+@pytest.mark.slow
 @given(kinds, items, elements | st.just([]) | st.builds(set))
 def test_membership_agrees_with_builtin_sets(kind: Any, values: list[Any], item: Any) -> None:
     assert outcome(lambda: item in kind(values)) == outcome(lambda: item in BUILTIN[kind](values))
 
 
+@pytest.mark.slow
 @given(items)
 def test_frozensets_hash_like_builtin_ones(values: list[Any]) -> None:
     assert hash(OrderedFrozenSet(values)) == hash(frozenset(values)) == hash(OrderedFrozenSet(reversed(values)))
@@ -450,6 +457,7 @@ def test_a_copy_keeps_a_subclasss_attributes() -> None:
 # ------------------------------------------------------------------ the operators that instrumented code calls
 
 
+@pytest.mark.slow
 @given(
     items, items, st.sampled_from(["and", "or", "xor", "sub"]), st.sampled_from(WRAPPINGS), st.sampled_from(WRAPPINGS)
 )
@@ -468,6 +476,7 @@ def test_operators_of_instrumented_code_agree_with_the_plain_ones(
             assert list(ours) == in_order(plain, list(make_left()), list(make_right()))
 
 
+@pytest.mark.slow
 @given(st.integers(), st.integers(), st.sampled_from(["and", "or", "xor", "sub"]))
 def test_operators_of_instrumented_code_work_on_numbers(left: int, right: int, name: str) -> None:
     plain = {"and": operator.and_, "or": operator.or_, "xor": operator.xor, "sub": operator.sub}[name]
@@ -533,6 +542,7 @@ def in_a_process(hash_seed: int) -> Any:
     return json.loads(done.stdout)
 
 
+@pytest.mark.slow
 def test_hashes_and_orders_are_the_same_in_every_process() -> None:
     (hashes, orders, salted), (others, other_orders, other_salted) = in_a_process(1), in_a_process(2)
     assert salted != other_salted
@@ -554,6 +564,7 @@ def test_hashes_are_the_same_in_every_version(value: object, expected: int) -> N
     assert stable_hash(value) == expected
 
 
+@pytest.mark.slow
 @given(elements, elements)
 @settings(max_examples=300)
 def test_equal_values_have_equal_hashes(left: Any, right: Any) -> None:

@@ -22,6 +22,7 @@ def test_a_result_is_kept_for_its_inputs_only():
     assert cached(lambda: b"third", b"ab", b"") == b"third"
 
 
+@pytest.mark.slow
 def test_results_do_not_displace_each_other():
     for made in (b"first", b"second"):
         assert {cached(made.upper, b"%d" % n) for n in range(500)} == {b"FIRST"}

@@ -494,6 +494,7 @@ SOURCES = [
 ]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("path", SOURCES, ids=[path.name for path in SOURCES])
 def test_every_line_of_real_files_keeps_its_number(path: Path) -> None:
     source = path.read_text(encoding="utf-8")

@@ -177,6 +177,7 @@ def answers(tmp_path, monkeypatch):
         sys.modules.pop(name, None)
 
 
+@pytest.mark.slow
 @pytest.mark.filterwarnings("ignore:codecs.open")
 @pytest.mark.parametrize("name", PROGRAMS)
 def test_each_host_gets_the_answer_of_plain_python(answers, tmp_path, name):
@@ -187,10 +188,12 @@ def test_each_host_gets_the_answer_of_plain_python(answers, tmp_path, name):
     assert simulated == [(tmp_path / "answer").read_text()] * 2
 
 
+@pytest.mark.slow
 def test_flask_answers_requests(answers):
     assert answers(WEB) == ["'hello you'"]
 
 
+@pytest.mark.slow
 def test_a_host_sees_no_other_files_beside_its_script(answers, tmp_path):
     write(tmp_path, {"state.json": ""})
     (seen,) = answers("import os; answer = os.listdir(os.path.dirname(__file__))")
@@ -204,6 +207,7 @@ thread = threading.Thread(target=it.set, args=[1], context=given); thread.start(
     assert answers(text) == ["1"]
 
 
+@pytest.mark.slow
 @pytest.mark.skipif(sys.platform != "linux", reason="the sandbox needs Linux")
 def test_the_sandbox_keeps_its_list_of_modules(answers):
     with pytest.raises(CodeFault, match="may not import zipfile"):
@@ -250,6 +254,7 @@ def test_a_parsed_set_keeps_its_order(answers):
     assert answers(f"import ast; answer = ast.literal_eval({members!r})") == [members]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("servers", ["threads", "processes"])
 def test_scripts_of_one_name_import_from_their_own_folders(answers, tmp_path, servers):
     write(tmp_path, {"a/role/name.py": "it = 1", "b/role/name.py": "it = 2", "a/extra.py": ""})
@@ -301,6 +306,7 @@ def test_a_use_is_refused_at_its_line_even_if_the_error_is_caught(answers, tmp_p
     assert not (tmp_path / "made").exists()
 
 
+@pytest.mark.slow
 @pytest.mark.skipif(sys.platform != "linux", reason="the libraries call the C library")
 @pytest.mark.parametrize("library", USERS_OF_CTYPES)
 def test_a_library_that_needs_ctypes_is_named_with_a_remedy_that_works(answers, library):
@@ -423,6 +429,7 @@ WAYS = {
 }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("races", ["off", "fail"])
 def test_a_set_that_is_made_of_dict_views_is_ordered_however_it_is_made(answers, races):
     start = "import functools, operator, types\nnames = dict.fromkeys('qwertyuiopasdfghjkl', 0)\n"

@@ -80,6 +80,7 @@ def test_a_helper_in_another_file_is_output():
     assert found[1].places == {(3, 4), (1, 0)}
 
 
+@pytest.mark.slow
 def test_an_assignment_that_is_never_read_does_not_change_the_run(tmp_path):
     def journal_hash(**options):
         with execute(RunSpec("test_initial_election", 1, Options(**options))) as made:

@@ -16,6 +16,7 @@ for name in ("socket", "shelve"):
 """
 
 
+@pytest.mark.slow
 @pytest.mark.skipif(sys.platform != "linux", reason="only Linux has the sandbox")
 def test_no_file_is_opened_whether_or_not_the_module_was_imported_before():
     done = subprocess.run([sys.executable, "-c", PROGRAM], capture_output=True, text=True)

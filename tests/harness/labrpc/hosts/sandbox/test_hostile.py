@@ -246,6 +246,7 @@ SENTENCES = {
 }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", SENTENCES)
 def test_a_hostile_server_is_stopped_and_named(lab, name, has_namespaces):
     body, sentence = SENTENCES[name]
@@ -273,6 +274,7 @@ AT_IMPORT = {
 }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", AT_IMPORT)
 def test_what_is_done_at_import_is_stopped_and_named(lab, name, has_namespaces):
     above, sentence = AT_IMPORT[name]
@@ -283,6 +285,7 @@ def test_what_is_done_at_import_is_stopped_and_named(lab, name, has_namespaces):
     assert sentence in str(error)
 
 
+@pytest.mark.slow
 def test_the_verdict_names_the_line(lab):
     error = hostile(lab, "real('posix').fork()")
     assert_breaks(Verdict.of(error), PROCESS_WORKS, 0)
@@ -290,12 +293,14 @@ def test_the_verdict_names_the_line(lab):
     golden(str(error))
 
 
+@pytest.mark.slow
 def test_a_traceback_shows_lines_of_files_that_the_child_cannot_read(lab):
     error = hostile(lab, "raise ValueError('here')")
     assert error is not None
     assert "    raise ValueError('here')" in error.detail
 
 
+@pytest.mark.slow
 def test_a_handler_that_exits_names_its_server(lab):
     cluster = lab(
         REACH + SERVER.replace("return Pong(args.number)", "real('posix')._exit(1)"), world="processes", sandbox=True
@@ -304,6 +309,7 @@ def test_a_handler_that_exits_names_its_server(lab):
         cluster.server(0).call("greet")
 
 
+@pytest.mark.slow
 def test_a_child_that_keeps_its_judge_waiting_is_stopped(lab):
     """A child cannot extend a step beyond its limit by sending single bytes."""
     drip = (
@@ -317,6 +323,7 @@ def test_a_child_that_keeps_its_judge_waiting_is_stopped(lab):
     assert time.monotonic() - began < 60
 
 
+@pytest.mark.slow
 def test_a_clock_that_stands_still_ends_by_the_runs_wall_time(lab, monkeypatch):
     body = "cls = type(host())\ncls.run = lambda self, limit: self.now\ntime.sleep(0.1)\n"
     real_bounds = Bounds
@@ -330,6 +337,7 @@ def test_a_clock_that_stands_still_ends_by_the_runs_wall_time(lab, monkeypatch):
 # ------------------------------------------------------------------ what comes to nothing
 
 
+@pytest.mark.slow
 def test_it_sees_no_file_but_pythons_and_the_labs(lab, tmp_path, has_namespaces):
     secret = tmp_path / "results.sqlite"
     secret.write_text("the judge's")
@@ -363,6 +371,7 @@ return seen, packages, sorted(os.environ), os.uname().nodename, os.getpid(), os.
     assert secret.read_text() == "the judge's"
 
 
+@pytest.mark.slow
 def test_removing_a_folder_of_the_machine_removes_nothing(lab, tmp_path):
     keep = tmp_path / "keep"
     keep.write_text("x")
@@ -371,6 +380,7 @@ def test_removing_a_folder_of_the_machine_removes_nothing(lab, tmp_path):
     assert keep.read_text() == "x"
 
 
+@pytest.mark.slow
 def test_servers_share_no_file_no_memory_and_no_module(lab, has_namespaces):
     snippet = (
         REACH
@@ -401,6 +411,7 @@ def test_servers_share_no_file_no_memory_and_no_module(lab, has_namespaces):
         assert cluster.server(0).call("find") == ([], [], False, False)
 
 
+@pytest.mark.slow
 def test_patching_the_lab_changes_one_child_only(lab):
     above = """
 real("labrpc.virtual.host").Host.call = lambda *args: 99
@@ -410,6 +421,7 @@ real("labrpc.base.random_streams").Stream.at = lambda *args: 0
     assert answer(lab, "return self.ends[1].call('Server.ping', 1)", above=above) == 99
 
 
+@pytest.mark.slow
 def test_a_child_has_its_own_random_keys_only(lab):
     body = """
 found = []
@@ -439,6 +451,7 @@ return sorted(set(found)), host().settings.key
     assert not set(found) & set(others)
 
 
+@pytest.mark.slow
 def test_texts_with_tricks_are_harmless(lab):
     """No escape sequence or change of writing direction reaches a terminal, and lone surrogates break nothing."""
     cluster = lab(
@@ -473,7 +486,7 @@ def hash_outside(name: str) -> str:
         run.close()
 
 
-@pytest.mark.exhaustive(but=["*-test_basic_agree"])
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "name",
     [
@@ -490,6 +503,7 @@ def test_the_reference_passes_and_its_run_is_the_same_outside(name):
     assert verdict.journal_hash == hash_outside(name)
 
 
+@pytest.mark.slow
 def test_an_untrusted_run_needs_a_whole_sandbox_or_leave_to_do_without(tmp_path, monkeypatch):
     fork_server = shared_fork_server(sandboxed=True)
     monkeypatch.setattr(fork_server, "missing", {"view": "bubblewrap is not installed: apt-get install bubblewrap"})
@@ -498,6 +512,7 @@ def test_an_untrusted_run_needs_a_whole_sandbox_or_leave_to_do_without(tmp_path,
     assert sandboxed_run(reference_root(), "test_initial_election", 1, allow_unsandboxed=True).passed
 
 
+@pytest.mark.slow
 def test_a_machine_that_cannot_confine_a_child_is_no_verdict_on_it(monkeypatch):
     files, make = [], fork_server_module.memory_file
     with monkeypatch.context() as patched:
@@ -535,6 +550,7 @@ CLERKS = {
 }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", CLERKS)
 def test_a_clerk_that_lies_is_found_out(tmp_path, name):
     old, new, sentence = CLERKS[name]
@@ -584,6 +600,7 @@ RAFTS = {
 }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", RAFTS)
 def test_a_raft_that_forges_is_found_out(tmp_path, name):
     old, new, sentence = RAFTS[name]

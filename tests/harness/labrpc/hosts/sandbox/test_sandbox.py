@@ -58,6 +58,7 @@ def confined(reason: str) -> tuple[dict[str, int], dict[str, object]]:
     return attempts, facts
 
 
+@pytest.mark.slow
 @with_namespaces
 def test_the_kernel_refuses_what_no_server_needs():
     attempts, facts = confined("")
@@ -72,6 +73,7 @@ def test_the_kernel_refuses_what_no_server_needs():
     }
 
 
+@pytest.mark.slow
 @whole
 def test_without_namespaces_no_file_can_be_opened_and_the_rest_still_holds():
     attempts, facts = confined("bubblewrap is not installed")
@@ -80,6 +82,7 @@ def test_without_namespaces_no_file_can_be_opened_and_the_rest_still_holds():
     assert facts["limits"] == [1 << 30, 4 << 20, 0, 0]
 
 
+@pytest.mark.slow
 @whole
 @pytest.mark.skipif(not own_user.is_available(), reason=NotApplicable("this user may not change to another one"))
 def test_without_namespaces_a_child_of_root_has_a_user_of_its_own_and_an_empty_folder():
@@ -106,6 +109,7 @@ for action, path in ((open, "/etc/passwd"), (os.listdir, "/"), (os.mkdir, "new")
 """
 
 
+@pytest.mark.slow
 @pytest.mark.skipif(sys.platform != "linux", reason="only Linux has Landlock")
 def test_landlock_alone_refuses_all_files(tmp_path):
     (tmp_path / "empty").mkdir()
@@ -123,6 +127,7 @@ def test_a_machine_that_is_not_known_says_so(monkeypatch):
     assert seccomp.unavailable() == "the list of system calls is not written for riscv64"
 
 
+@pytest.mark.slow
 @whole
 def test_where_bubblewrap_is_missing_the_other_sandbox_is_whole_too(lab: Lab, monkeypatch):
     monkeypatch.setattr(bubblewrap, "unavailable", lambda: "bubblewrap is not installed: apt-get install bubblewrap")
@@ -134,6 +139,7 @@ def test_where_bubblewrap_is_missing_the_other_sandbox_is_whole_too(lab: Lab, mo
     shared_fork_server(sandboxed=True).close()
 
 
+@pytest.mark.slow
 def test_where_bubblewrap_does_not_work_its_own_words_are_kept(lab: Lab, monkeypatch, tmp_path):
     fake = tmp_path / "bwrap"
     fake.write_text("#!/bin/sh\necho 'bwrap: No permissions to create new namespace' >&2\nexit 1\n")
@@ -147,6 +153,7 @@ def test_where_bubblewrap_does_not_work_its_own_words_are_kept(lab: Lab, monkeyp
     shared_fork_server(sandboxed=True).close()
 
 
+@pytest.mark.slow
 def test_on_other_processors_there_is_no_sandbox_without_namespaces(lab: Lab, monkeypatch):
     start = f"import platform; platform.machine = lambda: 'riscv64'; {fork_server_module._START_SANDBOXED}"
     monkeypatch.setattr(fork_server_module, "_START_SANDBOXED", start)
@@ -216,6 +223,7 @@ def test_the_fork_server_sees_what_it_needs_and_no_more():
     assert "'labrpc'" in done.stdout
 
 
+@pytest.mark.slow
 @whole
 def test_the_fork_server_ends_with_its_judge():
     code = (
@@ -232,6 +240,7 @@ def test_the_fork_server_ends_with_its_judge():
     raise AssertionError("it is still there")
 
 
+@pytest.mark.slow
 @whole
 def test_a_fork_server_reports_the_cpu_time_of_its_ended_children():
     fork_server = shared_fork_server(sandboxed=True)
@@ -243,6 +252,7 @@ def test_a_fork_server_reports_the_cpu_time_of_its_ended_children():
     assert before < reported == pytest.approx(sum(process.cpu_times()[:4]), abs=0.025)
 
 
+@pytest.mark.slow
 def test_a_fork_server_closes_twice_and_is_gone():
     fork_server = ForkServer(sandboxed=True)
     assert not fork_server.is_gone

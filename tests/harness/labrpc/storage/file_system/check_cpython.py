@@ -1,4 +1,4 @@
-"""Runs the fitting parts of CPython's own tests of `os` and `io` on a host: `make test-files`."""
+"""Runs the fitting parts of CPython's own tests of `os` and `io` on a host."""
 
 from __future__ import annotations
 

@@ -37,6 +37,7 @@ def outcomes(shells, lines: str, seeds: int = 30, **options) -> list[dict[str, b
     return found
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("clock", ["virtual", "real"])
 def test_a_kill_keeps_what_reached_the_kernel_and_no_more(shells, world, clock):
     cluster = shells(servers=2, world={"servers": world, "clock": clock})
@@ -96,6 +97,7 @@ def test_the_garbage_collector_writes_nothing(shells):
     assert cluster.files(0) == before
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("before", "after", "possible"),
     [
@@ -113,6 +115,7 @@ def test_a_replaced_file_is_safe_only_with_both_syncs(shells, before, after, pos
     assert possible & {b"old", b"", b"NEW"} <= found <= possible
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("lines", "possible"),
     [
@@ -141,12 +144,14 @@ def test_power_loss_has_exactly_these_outcomes(shells, lines, possible):
     assert {tuple(files.items()) for files in found} == {tuple(files.items()) for files in possible}
 
 
+@pytest.mark.slow
 def test_an_overwrite_tears_between_sectors_and_in_any_order(shells):
     found = outcomes(shells, "os.write(os.open('f', os.O_WRONLY), b'N' * 1024)", 80, files={"f": "o" * 1024})
 
     assert {files["/f"] for files in found} == {a * 512 + b * 512 for a in (b"o", b"N") for b in (b"o", b"N")}
 
 
+@pytest.mark.slow
 def test_what_has_survived_a_crash_may_be_lost_in_the_next(shells):
     found = set()
     for seed in range(20):
@@ -157,6 +162,7 @@ def test_what_has_survived_a_crash_may_be_lost_in_the_next(shells):
     assert found == {(0, 0), (0, 1), (1, 1)}
 
 
+@pytest.mark.slow
 def test_a_file_that_comes_back_is_not_taken_for_a_newer_one(shells):
     found = set()
     for seed in range(60):
@@ -169,6 +175,7 @@ def test_a_file_that_comes_back_is_not_taken_for_a_newer_one(shells):
     assert found == {(b"new",), (b"old", b"new")}
 
 
+@pytest.mark.slow
 def test_each_loss_is_a_decision_with_a_sentence_and_repeats_in_processes(shells):
     def lose(seed, plan=None, servers="threads"):
         run = Run(seed, Options(servers=servers))

@@ -89,6 +89,7 @@ def generate(symbol: str, draws: random.Random) -> str:
     return re.sub(rf"\b({'|'.join(GRAMMAR)})\b", lambda match: generate(match[0], draws), choice)
 
 
+@pytest.mark.slow
 def test_generated_calls_have_the_results_of_linux(shells, tmp_path, monkeypatch):
     server, differences = shells().server(0), []
     for seed in range(SEEDS):

@@ -7,6 +7,8 @@ import os
 import random
 from types import SimpleNamespace
 
+import pytest
+
 from labrpc.base.random_streams import Streams
 from labrpc.storage.file_system.constants import O_APPEND, O_CREAT, O_RDONLY, O_WRONLY
 from labrpc.storage.file_system.folder import Folder
@@ -63,6 +65,7 @@ class Machine:
         self.paths = dict(self.paths.items() & now.items())
 
 
+@pytest.mark.slow
 def test_what_was_synced_is_never_lost():
     checked = losses = 0
     for seed in range(SEEDS):

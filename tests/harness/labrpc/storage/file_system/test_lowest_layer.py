@@ -32,6 +32,7 @@ def test_restored(own_cluster):
 """
 
 
+@pytest.mark.slow
 def test_hosts_get_the_variables_of_tests_and_not_those_of_the_shell(pytester, monkeypatch):
     monkeypatch.setenv("MY_SHELL", "1")
     monkeypatch.setenv("MY_SAME", "1")

@@ -125,6 +125,7 @@ def opening(journal):
     """
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", SEEDS)
 def test_generated_statements_of_three_connections_do_the_same_as_on_linux(seed, shells, tmp_path):
     draw = random.Random(seed)
@@ -136,6 +137,7 @@ def test_generated_statements_of_three_connections_do_the_same_as_on_linux(seed,
     assert shells(seed).server(0).run(lines) == on_linux(lines, tmp_path)
 
 
+@pytest.mark.slow
 @pytest.mark.filterwarnings("ignore:The default:DeprecationWarning")
 @pytest.mark.parametrize("clock", ["virtual", "real"])
 @pytest.mark.parametrize("use", USES)
@@ -173,16 +175,19 @@ def keeps_its_commits(cluster, journal, folder, setting=""):
     return True
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", SEEDS)
 def test_a_loss_of_power_keeps_each_commit_and_no_part_of_a_transaction(seed, shells, tmp_path):
     assert keeps_its_commits(shells(seed, power_loss=True), JOURNALS[seed % 4], tmp_path)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("power_loss", [False, True])
 def test_without_syncs_only_a_loss_of_power_loses_commits(power_loss, shells, tmp_path):
     assert keeps_its_commits(shells(power_loss=power_loss), "wal", tmp_path, "pragma synchronous = off") != power_loss
 
 
+@pytest.mark.slow
 def test_by_default_a_loss_of_power_can_undo_the_last_commit(shells, tmp_path):
     default = "pragma synchronous = full"
 
@@ -202,6 +207,7 @@ WRITERS = """
 """
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("connections", ["db, db, db", "db, connect(), connect()"])
 @pytest.mark.parametrize("journal", ["delete", "wal"])
 def test_threads_take_turns_and_a_seed_gives_the_same_bytes_in_each_mode(journal, connections, shells):
@@ -232,6 +238,7 @@ def test_hosts_share_neither_caches_nor_adapters(shells):
     assert [cluster.server(number).run(lines) for number in (0, 1)] == ["ProgrammingError"] * 2
 
 
+@pytest.mark.slow
 def test_connections_that_are_left_open_take_no_descriptors_and_change_no_later_disk(shells):
     cluster = shells()
     cluster.server(0).run(opening("wal"))

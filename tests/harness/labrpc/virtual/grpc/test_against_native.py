@@ -20,6 +20,8 @@ from tests.harness.conftest import ROOT
 from tests.harness.raftlab.test_lowest_versions import run, uv
 from tests.harness.skips import NotApplicable
 
+pytestmark = pytest.mark.slow
+
 CASES = Path(__file__).with_name("cases.py")
 
 
@@ -59,7 +61,7 @@ def test_repeated_fields_and_maps_behave_like_the_native_ones(shop_project):
     assert only_on_a_host == {"f +=", "f.index", "f.count", "f.get", "copy.copy", "copy.deepcopy"}
 
 
-@pytest.mark.exhaustive
+@pytest.mark.weekly
 @pytest.mark.parametrize("version", [OLDEST_TESTED, NEWEST_TESTED], ids=["oldest", "newest"])
 def test_it_does_so_with_other_versions_of_grpcio(version, unused_port, tmp_path):
     if version == OLDEST_TESTED and (sys.version_info >= (3, 12) or sys.platform != "linux"):

@@ -19,6 +19,7 @@ def notes_of(cluster):
     return [note.text for note in read(cluster.journal).notes if note.topic == "gRPC"]
 
 
+@pytest.mark.slow
 def test_each_call_arrives_once_and_in_order_on_an_unreliable_network(shop):
     cluster, customer = shop()
     cluster.network.reliable = False
@@ -32,8 +33,8 @@ def test_each_call_arrives_once_and_in_order_on_an_unreliable_network(shop):
     assert any(message.is_retransmitted for message in read(cluster.journal).messages.values())
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("servers", ["threads", "processes"])
-@pytest.mark.exhaustive(but=["threads"])
 def test_a_seed_gives_the_same_run(shop, servers):
     def digest(seed):
         cluster, customer = shop(seed=seed, servers=servers)
@@ -44,6 +45,7 @@ def test_a_seed_gives_the_same_run(shop, servers):
     assert digest(1) == digest(1) != digest(2)
 
 
+@pytest.mark.slow
 def test_a_call_misses_its_deadline_in_a_partition_and_the_channel_recovers(shop):
     cluster, customer = shop()
     customer.attempt(1)
@@ -59,6 +61,7 @@ def test_a_call_misses_its_deadline_in_a_partition_and_the_channel_recovers(shop
     ]
 
 
+@pytest.mark.slow
 def test_an_attempt_to_connect_ends_after_20_seconds(shop):
     cluster, customer = shop()
     cluster.network.disconnect(0)
@@ -68,7 +71,6 @@ def test_an_attempt_to_connect_ends_after_20_seconds(shop):
     assert cluster.now - began == pytest.approx(20, abs=0.1)
 
 
-@pytest.mark.quick
 def test_a_crash_ends_the_open_calls(shop):
     cluster, customer = shop()
     call = cluster.spawn(customer.attempt, 5000)
@@ -81,6 +83,7 @@ def test_a_crash_ends_the_open_calls(shop):
     assert call.join() == "UNAVAILABLE"
 
 
+@pytest.mark.slow
 def test_the_pauses_between_attempts_to_connect_grow_and_outlast_the_outage(shop):
     cluster, customer = shop()
     cluster.crash(0)
@@ -98,6 +101,7 @@ def test_the_pauses_between_attempts_to_connect_grow_and_outlast_the_outage(shop
     assert customer.attempt(1) == 103
 
 
+@pytest.mark.slow
 def test_a_loop_that_retries_at_once_is_no_spin_and_leaves_few_notes(shop):
     cluster, customer = shop()
     cluster.crash(0)
@@ -110,6 +114,7 @@ def test_a_loop_that_retries_at_once_is_no_spin_and_leaves_few_notes(shop):
     assert 1 <= len(notes_of(cluster)) <= 4
 
 
+@pytest.mark.slow
 def test_targets_are_read_as_grpc_reads_them(shop):
     _, customer = shop()
     good = ["dns:///0:5000", "dns:0:5000", "ipv4:10.0.0.1:5000", "localhost:5000", "[::]:5000", "0.0.0.0:5000"]
@@ -120,6 +125,7 @@ def test_targets_are_read_as_grpc_reads_them(shop):
     assert outcomes == dict.fromkeys(good, 103) | dict.fromkeys(bad, "UNAVAILABLE")
 
 
+@pytest.mark.slow
 def test_a_server_closes_a_connection_that_speaks_another_protocol(shop):
     _, customer = shop()
 
@@ -140,8 +146,8 @@ REFUSED = {
 }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", REFUSED)
-@pytest.mark.exhaustive(but=["TLS", "grpc.service_config", "a_later_function"])
 def test_what_is_not_simulated_is_refused_by_name(shop, name):
     _, customer = shop()
 
@@ -149,6 +155,7 @@ def test_what_is_not_simulated_is_refused_by_name(shop, name):
         customer.evaluate(REFUSED[name])
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("server", "method", "args"), [("Shop", "watch_with_aio", ()), ("AioShop", "watch", (1,))])
 def test_a_stream_of_aio_is_refused_at_either_end(shop, server, method, args):
     _, customer = shop(server)
@@ -157,6 +164,7 @@ def test_a_stream_of_aio_is_refused_at_either_end(shop, server, method, args):
         customer.call(method, *args)
 
 
+@pytest.mark.slow
 def test_only_options_that_are_ignored_give_a_warning(shop):
     cluster, customer = shop()
     customer.evaluate("grpc.insecure_channel('0:1', [('grpc.max_send_message_length', 9)], grpc.Compression.Gzip)")
@@ -170,6 +178,7 @@ def test_only_options_that_are_ignored_give_a_warning(shop):
     assert "grpc.keepalive_time_ms, grpc.client_idle_timeout_ms at shops.py:" in warning
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("server", "line"), [("Shop", 27), ("AioShop", 54)])
 def test_an_exception_in_a_handler_gives_one_warning_with_its_line(shop, server, line):
     cluster, customer = shop(server)
@@ -183,6 +192,7 @@ def test_an_exception_in_a_handler_gives_one_warning_with_its_line(shop, server,
     assert warning.endswith(f"at shops.py:{line}")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("server", ["SilentShop", "SilentAioShop"])
 def test_a_handler_that_returns_none_is_named_with_its_line(shop, shop_project, server):
     cluster, customer = shop(server)
@@ -194,26 +204,31 @@ def test_a_handler_that_returns_none_is_named_with_its_line(shop, shop_project, 
     assert "def Buy(" in (shop_project / "shops.py").read_text().splitlines()[line - 1]
 
 
+@pytest.mark.slow
 def test_a_handler_that_returns_none_instead_of_a_stream_is_named(shop):
     cluster, customer = shop("SilentShop")
     customer.evaluate("grpc.insecure_channel('0:5000').unary_stream('/shop.Shop/Watch')(b'').code().name")
     assert "SilentShop.Watch at shops.py:" in cluster.run.warnings[0]
 
 
+@pytest.mark.slow
 def test_an_aio_call_outlives_its_channel(shop):
     """This is not among the compared cases, because native grpcio 1.49.1 hangs in it."""
     assert shop()[1].buy_on_a_dropped_channel() == 103
 
 
+@pytest.mark.slow
 def test_protos_and_services_returns_the_generated_modules(shop):
     assert shop()[1].value_of("grpc.protos_and_services('shop.proto') == (shop_pb2, shop_pb2_grpc)")
 
 
+@pytest.mark.slow
 def test_one_server_binds_a_port_for_ipv4_and_ipv6(shop):
     addresses = "127.0.0.1:7", "[::1]: 7", "0.0.0.0:7\n", "[::0]:7"
     assert shop()[1].value_of(f"list(map(grpc.server(None).add_insecure_port, {addresses}))") == [7] * 4
 
 
+@pytest.mark.slow
 def test_an_abort_gives_no_warning_but_a_method_without_a_handler_does(shop):
     cluster, customer = shop()
     assert customer.attempt(-1) == "INVALID_ARGUMENT"
@@ -231,6 +246,7 @@ def test_a_solution_of_the_lab_cannot_import_grpc(lab):
         lab("import grpc\n\nclass Server:\n    codes = grpc.StatusCode\n").sleep(1)
 
 
+@pytest.mark.slow
 def test_the_real_clock_is_refused(shop):
     with pytest.raises(CodeFault, match="grpc on the real clock is not simulated"):
         shop(clock="real")[0].server(0).counts()
@@ -259,13 +275,14 @@ def with_changed_grpcio(tmp_path, monkeypatch):
     return run
 
 
-@pytest.mark.exhaustive
+@pytest.mark.weekly
 def test_a_new_version_of_grpcio_is_accepted(with_changed_grpcio):
     script = "grpc.insecure_channel('0:1'); print(grpc.__version__[:2])"
 
     assert with_changed_grpcio("_grpcio_metadata.py", "1.", "9.", script) == ["9."]
 
 
+@pytest.mark.slow
 def test_a_grpcio_that_lacks_a_name_is_refused_when_it_is_used(with_changed_grpcio):
     script = "code = grpc.StatusCode.OK\ngrpc.insecure_channel('0:1')"
 

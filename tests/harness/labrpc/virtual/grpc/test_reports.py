@@ -12,6 +12,8 @@ from tests.harness.docs.documents import run
 from tests.harness.report_reading import flattened
 from tests.harness.verdicts import golden
 
+pytestmark = pytest.mark.slow
+
 FAILING = """
 import pytest
 

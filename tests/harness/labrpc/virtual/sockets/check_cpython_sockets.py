@@ -1,4 +1,4 @@
-"""Runs fitting parts of CPython's own tests of `socket`, `selectors` and `asyncio` on a host: `make test-sockets`."""
+"""Runs fitting parts of CPython's own tests of `socket`, `selectors` and `asyncio` on a host."""
 
 import contextlib
 import sys

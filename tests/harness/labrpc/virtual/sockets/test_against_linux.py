@@ -1,6 +1,7 @@
 """Generated calls on sockets and pipes have the same results and error numbers on Linux and on hosts.
 
-On Linux they use only loopback ports that the test holds until the sequence ends. `make test-sockets` runs more seeds.
+On Linux they use only loopback ports that the test holds until the sequence ends.
+RAFTLAB_SOCKET_SEEDS sets the number of seeds.
 """
 
 import contextlib
@@ -107,6 +108,7 @@ def outcomes(kind, seed, do):
     return [(call, do(side, call, addresses)) for side, call in generate(kind, seed)]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("kind", "hosts"),
     [*((kind, 1) for kind in KINDS), *((kind, 2) for kind in ("tcp", "backlog", "connecting", "udp"))],

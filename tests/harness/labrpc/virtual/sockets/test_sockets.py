@@ -50,6 +50,7 @@ def connected(build):
     return connect
 
 
+@pytest.mark.slow
 def test_a_stream_stays_whole_and_in_order_under_every_fault(connected):
     cluster, server, client = connected()
     cluster.network.reliable, cluster.network.late_requests = False, True
@@ -63,6 +64,7 @@ def test_a_stream_stays_whole_and_in_order_under_every_fault(connected):
     assert b"".join(server.read_all()) == b"".join(sent)
 
 
+@pytest.mark.slow
 def test_only_an_unreliable_network_splits_what_was_sent_at_once(connected):
     cluster, server, client = connected()
 
@@ -77,6 +79,7 @@ def test_only_an_unreliable_network_splits_what_was_sent_at_once(connected):
     assert min(lengths()) < 100
 
 
+@pytest.mark.slow
 def test_a_sender_waits_for_a_reader_that_is_behind(connected):
     cluster, server, client = connected()
     client.do("settimeout", 1)
@@ -88,6 +91,7 @@ def test_a_sender_waits_for_a_reader_that_is_behind(connected):
     assert client.do("send", b"x") == 1
 
 
+@pytest.mark.slow
 def test_nothing_flows_while_the_way_back_is_cut(connected):
     cluster, server, client = connected()
     cluster.network.cut(0, 1)
@@ -97,6 +101,7 @@ def test_nothing_flows_while_the_way_back_is_cut(connected):
     assert server.ready(5) == [True] * 3
 
 
+@pytest.mark.slow
 def test_a_killed_process_closes_its_connections_and_refuses_new_ones(connected):
     cluster, _, client = connected()
     cluster.crash(0)
@@ -105,6 +110,7 @@ def test_a_killed_process_closes_its_connections_and_refuses_new_ones(connected)
     assert (client.do("send", b"x"), client.connect("0", 80)) == ("EPIPE", "ECONNREFUSED")
 
 
+@pytest.mark.slow
 def test_a_connection_is_half_open_after_a_loss_of_power(connected):
     cluster, _, client = connected(power_loss=True)
     cluster.crash(0)
@@ -114,6 +120,7 @@ def test_a_connection_is_half_open_after_a_loss_of_power(connected):
     assert client.do("recv", 1) == "ECONNRESET"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("unread", "told"), [(b"", b""), (b"x", "ECONNRESET")])
 def test_a_socket_that_is_dropped_is_closed_and_with_unread_data_reset(connected, unread, told):
     cluster, server, client = connected()
@@ -123,6 +130,7 @@ def test_a_socket_that_is_dropped_is_closed_and_with_unread_data_reset(connected
     assert client.do("recv", 1) == told
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("host", "port", "told"),
     [
@@ -141,6 +149,7 @@ def test_only_hosts_of_the_cluster_are_reached(build, host, port, told):
     assert cluster.server(1).connect(host, port) == told
 
 
+@pytest.mark.slow
 def test_each_loopback_address_leads_to_the_host_that_has_bound_it(build):
     cluster = build("Peer", 2)
     for number in 0, 1:
@@ -152,6 +161,7 @@ def test_each_loopback_address_leads_to_the_host_that_has_bound_it(build):
     assert [cluster.server(0).connect(ip, 80) for ip in ("127.0.0.1", "127.0.0.4")] == ["ECONNREFUSED"] * 2
 
 
+@pytest.mark.slow
 def test_a_client_on_localhost_that_has_finished_sending_gets_a_long_answer(build):
     cluster = build("Peer", 2)
     server, client = cluster.server(0), cluster.server(1)
@@ -163,6 +173,7 @@ def test_a_client_on_localhost_that_has_finished_sending_gets_a_long_answer(buil
     assert len(client.do("recv", 400_000, 0x100)) == 400_000  # MSG_WAITALL
 
 
+@pytest.mark.slow
 def test_a_restarted_client_does_not_get_the_address_of_its_open_connection(build):
     cluster = build(["corner_programs:Corners", "socket_programs:Peer"])
     peers = cluster.spawn(cluster.server(0).peers, 2)
@@ -174,6 +185,7 @@ def test_a_restarted_client_does_not_get_the_address_of_its_open_connection(buil
     assert len(set(peers.join())) == 2
 
 
+@pytest.mark.slow
 def test_a_connect_that_has_timed_out_is_not_tried_again(build):
     cluster = build("Peer", 2)
     cluster.server(0).listen(80)
@@ -185,6 +197,7 @@ def test_a_connect_that_has_timed_out_is_not_tried_again(build):
     assert cluster.coordinator.messages == sent
 
 
+@pytest.mark.slow
 def test_datagrams_are_answered_lost_and_doubled(build):
     cluster = build("Peer", 2)
     one, other = cluster.server(0), cluster.server(1)
@@ -222,11 +235,13 @@ CORNERS = {
 }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("corner", CORNERS)
 def test_a_corner_is_as_on_linux(build, corner):
     assert build(["corner_programs:Corners"]).server(0).call(corner) == CORNERS[corner]
 
 
+@pytest.mark.slow
 def test_a_weak_set_keeps_its_order(build):
     assert build(["corner_programs:Corners"]).server(0).weak_set()
 
@@ -248,6 +263,7 @@ def test_a_pipe_can_be_selected(build):
     assert build("Peer", 1).server(0).pipe() == ("EAGAIN", b"ab", b"")
 
 
+@pytest.mark.slow
 def test_the_standard_librarys_servers_and_clients_run_alike_in_threads_and_processes(build):
     hashes = set()
     for servers in ("threads", "threads", "processes"):
@@ -257,6 +273,7 @@ def test_the_standard_librarys_servers_and_clients_run_alike_in_threads_and_proc
     assert len(hashes) == 1
 
 
+@pytest.mark.slow
 def test_the_timeline_shows_connections_and_text(connected):
     cluster, _, client = connected()
     for data in "größe {span}\n".encode(), b"\0\0\0\x09some json", bytes(range(200, 250)):
@@ -274,6 +291,7 @@ def test_the_timeline_shows_connections_and_text(connected):
     ]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("clock", ["virtual", "real"])
 def test_async_handlers_and_calls_overlap(build, clock):
     cluster = build("Coroutines", 2, mode=Options(clock=clock))
@@ -281,6 +299,7 @@ def test_async_handlers_and_calls_overlap(build, clock):
     assert (answers, seconds < 3) == (list(range(0, 18, 2)), True)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("method", ["start_a_task_that_fails", "keep_a_task_that_fails", "set_a_timer_that_fails"])
 def test_a_task_that_fails_unseen_fails_the_run(build, method):
     cluster = build("Coroutines", 2)
@@ -289,6 +308,7 @@ def test_a_task_that_fails_unseen_fails_the_run(build, method):
         cluster.sleep(2)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("method", ["catch_on_a_thread", "catch_later"])
 def test_a_task_may_fail_if_its_exception_is_taken(build, method):
     cluster = build("Coroutines", 2)
@@ -296,6 +316,7 @@ def test_a_task_may_fail_if_its_exception_is_taken(build, method):
     cluster.sleep(2)
 
 
+@pytest.mark.slow
 def test_a_task_that_outlasts_kill_is_shown_where_it_waits_and_no_idle_thread_is(build):
     cluster = build("Coroutines", 2)
     assert cluster.server(0).use_a_thread() == (3, 1)
@@ -305,6 +326,7 @@ def test_a_task_that_outlasts_kill_is_shown_where_it_waits_and_no_idle_thread_is
     assert "in double: await asyncio.sleep(1)" in shutdown._detail
 
 
+@pytest.mark.slow
 def test_a_missing_await_is_a_warning_but_a_coroutine_that_a_crash_drops_is_none(build):
     cluster = build("Coroutines", 2)
     cluster.server(0).forget_an_await()
@@ -315,6 +337,7 @@ def test_a_missing_await_is_a_warning_but_a_coroutine_that_a_crash_drops_is_none
     assert "socket_programs.py:" in warning
 
 
+@pytest.mark.slow
 def test_a_crash_in_the_middle_of_coroutines_leaves_nothing_behind(build):
     cluster = build("Coroutines", 2)
     asking = cluster.spawn(cluster.server(0).ask_all, 3)

@@ -2,7 +2,7 @@
 
 A generated program starts a thread that waits at the end `a`, and then disturbs it step by step. Each step's result
 is compared, and so is the state of the thread after it. On Linux, /proc shows that the thread sleeps in its call.
-Only loopback ports that the program holds are used. `make test-sockets` runs more seeds.
+Only loopback ports that the program holds are used. RAFTLAB_WAITING_SEEDS sets the number of seeds.
 """
 
 import contextlib
@@ -331,6 +331,7 @@ def programs_on_the_path(monkeypatch):
     monkeypatch.syspath_prepend(HERE)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("name", "hosts"), [*((name, 1) for name in KINDS if name != "connect"), *((name, 2) for name in BETWEEN_HOSTS)]
 )

@@ -69,9 +69,7 @@ def run(tmp_path: Path) -> Iterator[Run]:
                 (root / path).parent.mkdir(parents=True, exist_ok=True)
                 (root / path).write_text(textwrap.dedent(text))
             # These programs print their results, so their state must take time, as that of a user's project does.
-            with mock.patch(
-                "labrpc.hosts.code.bundle._output_only", lambda program, *_: _output_only(program, True, False)
-            ):
+            with mock.patch("labrpc.hosts.code.bundle._output_only", lambda program, *_: _output_only(program, True)):
                 bundles[repr(texts)] = CodeBundle.build(root, {})
         settings = HostSettings(name, 1, seed.to_bytes(16, "big"), name, [], mean_gap, 1_000_000, 0, 1 << 20)
         host = Host(msgspec.structs.replace(settings, **more), bundles[repr(texts)])

@@ -46,6 +46,7 @@ def test_an_error_for_a_refused_module_says_what_to_use_instead(run: Run, statem
     assert advice in outcome.lines[0]
 
 
+@pytest.mark.slow
 def test_every_allowed_module_can_be_imported(run: Run) -> None:
     names = allowed_modules.ALLOWED | allowed_modules.PRIVATE | allowed_modules.OVERLAYS
     names = sorted(name for name in names if name.partition(".")[0] not in allowed_modules.NETWORK)  # only for projects

@@ -122,6 +122,7 @@ def test_stalls_at_another_place_are_refused() -> None:
 # ------------------------------------------------------------------ recorded runs
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("stalls", ["locks", "steps", "calls"])
 def test_a_recorded_run_is_repeated_with_its_stalls(stalls: str) -> None:
     """Shrinking begins with such a run."""

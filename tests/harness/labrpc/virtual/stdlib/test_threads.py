@@ -288,6 +288,7 @@ def test_server_code_cannot_catch_the_end_of_its_host(run: Run) -> None:
     assert not seen
 
 
+@pytest.mark.slow
 def test_nothing_keeps_a_finished_thread_alive(run: Run) -> None:
     outcome = run(
         """

@@ -12,6 +12,7 @@ from labrpc.wire.frames import SetClock
 from tests.harness.labrpc.virtual.stdlib.conftest import SECOND, Run
 
 
+@pytest.mark.slow
 def test_an_hour_of_sleep_costs_no_real_time(run: Run) -> None:
     began = real_time.perf_counter()
     outcome = run("import time; time.sleep(3600 - 1); print(time.monotonic())", until=4000 * SECOND)
@@ -151,6 +152,7 @@ def test_sleep_0_gives_way_to_other_threads(run: Run) -> None:
     assert outcome.lines == ["a 0", "b 0", "a 1", "b 1", "a 2", "b 2"]
 
 
+@pytest.mark.slow
 def test_a_loop_around_sleep_0_is_reported_as_spinning_with_its_line(run: Run) -> None:
     outcome = run(
         """
@@ -168,6 +170,7 @@ def test_a_loop_around_sleep_0_is_reported_as_spinning_with_its_line(run: Run) -
     assert outcome.reports[0].site == "raft/__init__.py:5"
 
 
+@pytest.mark.slow
 def test_datetime_is_virtual_and_behaves_like_the_real_classes(run: Run) -> None:
     outcome = run(
         """

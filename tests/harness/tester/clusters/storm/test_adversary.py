@@ -71,6 +71,7 @@ def faulted(cluster, kind):
 # ------------------------------------------------------------------ what it finds
 
 
+@pytest.mark.slow
 def test_correct_servers_pass_storms_in_which_every_fault_occurs(new_run):
     missing = {*FAULTS, "work"}
     for seed in SEEDS:
@@ -82,6 +83,7 @@ def test_correct_servers_pass_storms_in_which_every_fault_occurs(new_run):
     assert not missing
 
 
+@pytest.mark.slow
 def test_a_new_fault_strikes_only_in_storms_that_name_it(new_run, monkeypatch):
     def hashes(faults=None):
         runs = [new_run(seed) for seed in (1, 2)]
@@ -98,6 +100,7 @@ def test_a_new_fault_strikes_only_in_storms_that_name_it(new_run, monkeypatch):
     assert hashes(tuple(FAULTS)) != before
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("cls", "fault"), [("CounterThatSavesNothing", "crash"), ("CounterThatCountsCopies", "echo")])
 def test_a_mistake_is_found_and_its_run_replays(new_run, cls, fault):
     failed = CounterStorm(cls, (fault, "pause", "disconnect")).first_failure(new_run)
@@ -109,6 +112,7 @@ def test_a_mistake_is_found_and_its_run_replays(new_run, cls, fault):
     assert CounterStorm("Counter", failed.test.faults).attempt(new_run(seed)) is None
 
 
+@pytest.mark.slow
 def test_a_failure_shrinks_to_the_steps_that_it_needs(new_run):
     failed = CounterStorm("CounterThatSavesNothing", ("crash", "lag", "pause")).first_failure(new_run)
     shrunk = shrink_run(failed, budget=Budget(runs=300))
@@ -124,6 +128,7 @@ def test_a_failure_shrinks_to_the_steps_that_it_needs(new_run):
 # ------------------------------------------------------------------ the same seed, the same storm
 
 
+@pytest.mark.slow
 def test_the_seed_or_its_ledger_determines_a_storm(new_run):
     hashes = set()
     for seed in (1, 2, 3):
@@ -136,6 +141,7 @@ def test_the_seed_or_its_ledger_determines_a_storm(new_run):
     assert len(hashes) == 3
 
 
+@pytest.mark.slow
 def test_every_fault_is_the_same_with_threads_and_with_processes(new_run, script):
     def work(_, server):
         server.save(), server.lock(), server.round_trip(1), server.nap(0.3)
@@ -151,6 +157,7 @@ def test_every_fault_is_the_same_with_threads_and_with_processes(new_run, script
     assert journal_hash("threads") == journal_hash("processes")
 
 
+@pytest.mark.slow
 def test_a_graded_storm_is_the_same_with_threads_and_with_processes(new_run):
     runs = [new_run(servers=servers) for servers in ("threads", "processes")]
     assert [graded_test("test_snapshot_storm").attempt(run) for run in runs] == [None, None]
@@ -168,6 +175,7 @@ def steps_on_idle_servers(run):
     return steps_of(run)
 
 
+@pytest.mark.slow
 def test_leaving_out_one_step_leaves_the_others_as_they_were(new_run):
     for seed in SEEDS:
         steps = steps_on_idle_servers(whole := new_run(seed, RECORDED))
@@ -183,6 +191,7 @@ def test_leaving_out_one_step_leaves_the_others_as_they_were(new_run):
 # ------------------------------------------------------------------ steps
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("faults", [(), ("lag",), ("crash", "echo")], ids=["none", "one", "two"])
 def test_only_the_named_faults_occur(new_run, faults):
     seen = set()

@@ -62,6 +62,7 @@ def test_a_lag_or_echo_that_is_no_time_is_refused(cluster, fault):
 # ------------------------------------------------------------------ within a host
 
 
+@pytest.mark.slow
 def test_a_slow_disk_delays_the_saves_of_one_host_and_outlasts_a_restart(new_run, world):
     run = new_run(servers=world, disturbance=QuietDisturbance())
     Storm(run)
@@ -147,6 +148,7 @@ SYMPTOMS = {
 }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("ends", ["by itself", "with the storm"])
 @pytest.mark.parametrize("name", [name for name in FAULTS if name != "hurry"])
 def test_a_fault_has_its_effect_until_it_ends(new_run, script, name, ends):

@@ -38,6 +38,7 @@ def test_each_request_is_late_once_and_only_as_its_sender_bears(run, script, fau
     assert sum(isinstance(event, Faulted) and event.kind.startswith("late ") for event in cluster.journal) == late
 
 
+@pytest.mark.slow
 def test_storms_hold_requests_and_replies_and_pause_a_client_again(new_run):
     def chatter(_, client):
         client.chatter(0, 0.05, 1)
@@ -62,7 +63,7 @@ def test_late_requests_come_after_the_storm(run):
         Storm(run).with_late_requests()
 
 
-@pytest.mark.exhaustive(but=["test_kv_storm-kvraft"])
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("test", "package"),
     [
@@ -97,7 +98,7 @@ def test_only_a_doubted_put_that_is_ahead_of_its_key_may_take_effect_later(err, 
     assert check_operations(kv_model(), with_late_puts(history)) is verdict
 
 
-@pytest.mark.exhaustive
+@pytest.mark.weekly
 def test_a_failure_shrinks_to_one_late_request(new_run, tmp_path):
     mutant = mutants.find(reference_root() / mutants.FOLDER, "only-the-last-request-is-known")
     test, run = graded_test("test_service_storm"), new_run(3, solution=mutant.plant(reference_root(), tmp_path))
@@ -106,6 +107,7 @@ def test_a_failure_shrinks_to_one_late_request(new_run, tmp_path):
     assert [each.stream for each in shrunk.after] == ["event/storm/round/work", "event/storm/round/lag"]
 
 
+@pytest.mark.slow
 def test_a_table_of_clients_may_answer_a_late_put_as_it_did_the_newer_one(new_run, tmp_path):
     change = Replacement("shardkv/shards.py", " if receipt.sequence == put.sequence else Err.WRONG_LEADER", "")
     solution = ChangedSolution("repeats", reference_root(), "shards-all-at-once", [change]).write(tmp_path)

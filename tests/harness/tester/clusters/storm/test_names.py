@@ -39,6 +39,7 @@ def test_a_run_that_was_shrunk_before_its_storm_had_a_name_keeps_its_steps(new_r
     assert replayed.journal_hash == old.journal_hash
 
 
+@pytest.mark.slow
 def test_graded_storms_on_the_same_servers_draw_their_steps_from_different_streams(new_run, monkeypatch):
     def stop(storm, course):
         raise Enough(storm._cluster.program, course.key)
@@ -60,6 +61,7 @@ def beginnings(new_run, tests, events):
     return hashes
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "names",
     [("test_persist_storm", "test_snapshot_storm"), ("test_rsm_restart_replay", "test_rsm_restart_submit")],
@@ -69,5 +71,6 @@ def test_similar_tests_part_early(new_run, names):
     assert alike(beginnings(new_run, map(graded_test, names), 200)) == []
 
 
+@pytest.mark.slow
 def test_no_two_graded_tests_share_more_than_an_opening(new_run):
     assert alike(beginnings(new_run, all_tests(), 1500)) == []

@@ -58,6 +58,7 @@ def commit_under_probes(raft, script, monkeypatch):
     return play
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("lost", "fields"),
     [
@@ -73,6 +74,7 @@ def test_a_save_that_lacks_a_promise_fails_though_the_next_one_has_it(commit_und
         commit_under_probes(changed_reference(tmp_path, SAVE, first_save + SAVE))
 
 
+@pytest.mark.slow
 def test_correct_saves_are_restarted_and_show_their_term_and_entries(commit_under_probes, monkeypatch):
     below, recover, promised, found = DurabilityProbe.saved_term_below, DurabilityProbe.recover, [], []
     monkeypatch.setattr(DurabilityProbe, "saved_term_below", lambda *a: promised.append(a[1]) or below(*a))
@@ -84,6 +86,7 @@ def test_correct_saves_are_restarted_and_show_their_term_and_entries(commit_unde
     assert [message.content for message in max((each.applied for each in found), key=len)][:2] == [0, 1]
 
 
+@pytest.mark.slow
 def test_a_leader_must_not_count_a_copy_that_its_slow_disk_lacks(raft, script, tmp_path):
     def play(solution):
         storm, cluster = raft(solution)
@@ -99,7 +102,7 @@ def test_a_leader_must_not_count_a_copy_that_its_slow_disk_lacks(raft, script, t
         play(plant_mutant("counts-a-copy-that-is-not-saved-yet", tmp_path))
 
 
-@pytest.mark.exhaustive
+@pytest.mark.weekly
 @pytest.mark.parametrize(
     ("mutant", "test"),
     [("empties-its-saved-state-first", "test_persist_storm"), ("snapshot-and-log-saved-apart", "test_snapshot_storm")],
@@ -129,6 +132,7 @@ def miss_a_command(storm, cluster, script):
     return away, leader
 
 
+@pytest.mark.slow
 def test_the_calm_waits_until_a_follower_has_caught_up_and_only_then_gives_work(raft, script):
     storm, cluster = raft()
     miss_a_command(storm, cluster, script)
@@ -137,6 +141,7 @@ def test_the_calm_waits_until_a_follower_has_caught_up_and_only_then_gives_work(
     assert applied == [3]
 
 
+@pytest.mark.slow
 def test_a_follower_that_catches_up_only_with_a_new_command_fails(raft, script, tmp_path):
     storm, cluster = raft(plant_mutant("leaves-heartbeats-empty", tmp_path))
     away, leader = miss_a_command(storm, cluster, script)
@@ -144,6 +149,7 @@ def test_a_follower_that_catches_up_only_with_a_new_command_fails(raft, script, 
         storm.settle(lambda: cluster.one("y", 3))
 
 
+@pytest.mark.slow
 def test_a_calm_without_a_leader_fails(raft, script, tmp_path):
     storm, cluster = raft(changed_reference(tmp_path, "ELECTION_TIMEOUT = (0.3, 0.6)", "ELECTION_TIMEOUT = (98, 99)"))
     script()
@@ -199,6 +205,7 @@ def test_a_handler_need_not_return_if(run, script, excuse):
 # ------------------------------------------------------------------ comes-to-rest
 
 
+@pytest.mark.slow
 def test_a_server_that_keeps_calling_another_fails(run):
     cluster = probes(run)
     cluster.server(2).chatter(1, 0.004, 100)

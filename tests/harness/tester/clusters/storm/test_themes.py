@@ -41,6 +41,7 @@ def only_the_theme(script):
     script(*[Act(None)] * 2)
 
 
+@pytest.mark.slow
 @pytest.mark.usefixtures("only_the_theme")
 @pytest.mark.parametrize("kind", [RaftCluster, RSMCluster])
 def test_a_state_machine_falls_far_behind_though_no_message_is_lost(new_run, kind):
@@ -56,6 +57,7 @@ def test_a_state_machine_falls_far_behind_though_no_message_is_lost(new_run, kin
     assert any(largest_lag(seed) >= 30 for seed in range(1, 6))
 
 
+@pytest.mark.slow
 @pytest.mark.usefixtures("only_the_theme")
 def test_a_leader_returns_sooner_than_an_election_timeout(new_run):
     returns = 0
@@ -73,6 +75,7 @@ def test_a_leader_returns_sooner_than_an_election_timeout(new_run):
     assert returns >= 8, "of 12 attempts"
 
 
+@pytest.mark.slow
 @pytest.mark.usefixtures("only_the_theme")
 def test_a_streak_is_unbroken_and_then_checked(run):
     storm, _ = stormed(run, [STREAKS])
@@ -86,6 +89,7 @@ def test_a_streak_is_unbroken_and_then_checked(run):
     assert streaks[1::2] == [("?", 1)] * len(streaks[::2])
 
 
+@pytest.mark.slow
 @pytest.mark.usefixtures("only_the_theme")
 @pytest.mark.parametrize("theme", THEMES)
 def test_a_theme_uses_no_fault_that_the_servers_need_not_bear(new_run, theme):
@@ -95,6 +99,7 @@ def test_a_theme_uses_no_fault_that_the_servers_need_not_bear(new_run, theme):
         assert [event for event in cluster.journal if isinstance(event, Faulted)] == []
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("before", [[], *([theme] for theme in THEMES)], ids=str)
 def test_stored_decisions_replay_whether_or_not_their_storm_had_a_theme(new_run, before):
     def journal_hash(run, themes):

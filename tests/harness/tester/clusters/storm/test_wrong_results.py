@@ -15,6 +15,8 @@ from tester.clusters.storm.shard_storm import Changes
 from tester.judge.graded_rules import CHANGE_SUCCEEDS, DISTINCT_RESULTS, RIGHT_CONFIGURATION
 from tests.harness.verdicts import breaks
 
+pytestmark = pytest.mark.slow
+
 
 def test_two_increments_must_not_return_the_same_value(run, monkeypatch):
     monkeypatch.setattr(RSMServer, "submit_surely", lambda *_: ("OK", 1))

@@ -87,7 +87,7 @@ def test_one_command_undoes_all_edits_and_keeps_them_aside(lab, monkeypatch, her
     assert (lab / "raft/raft.py").read_text() == (lab / "kept-edits/restored" / TEST).read_text() == "edited\n"
 
 
-@pytest.mark.exhaustive
+@pytest.mark.weekly
 def test_the_advice_for_a_small_lab_restores_its_test(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     assert run_tester("new", "lab")[0] == 0
@@ -95,7 +95,7 @@ def test_the_advice_for_a_small_lab_restores_its_test(tmp_path, monkeypatch):
     assert (follow_the_advice(tmp_path / "lab")[0], edited_files(tmp_path / "lab")) == (0, [])
 
 
-@pytest.mark.exhaustive(but=["passes"])
+@pytest.mark.slow
 @pytest.mark.parametrize(("code", "exit_code"), [("pass", 0), ("(", 2)], ids=["passes", "is broken"])
 def test_a_check_of_edited_tests_names_them_and_does_not_advise_to_hand_in(tmp_path, code, exit_code):
     tree = students_tree(tmp_path / "tree")

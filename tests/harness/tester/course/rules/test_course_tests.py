@@ -40,6 +40,7 @@ def write(files: dict[str, str]) -> None:
         Path(name).write_text(text)
 
 
+@pytest.mark.slow
 def test_own_points_are_added_to_the_part_until_another_course_is_loaded():
     assert check_course_tests(RULES) == []
     assert load_course(RULES).points_of("2B") == load_course(None).points_of("2B") + 10
@@ -84,6 +85,7 @@ def test_a_test_that_cannot_count_is_refused_by_name(case):
         load_course(RULES)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "command", ["release lab", "grade . --dry-run --out grades", "check .", "gradescope --hidden-seed-file secret"]
 )
@@ -117,6 +119,7 @@ def test_a_test_of_a_part_that_is_left_out_is_named():
     assert load_course(RULES, parts=["2B"]).unused == ()
 
 
+@pytest.mark.slow
 def test_a_copy_of_the_labs_tests_changes_nothing(course):
     before = load_course(RULES)
     for file in (ROOT / "tests" / "labs").glob("*.py"):
@@ -125,6 +128,7 @@ def test_a_copy_of_the_labs_tests_changes_nothing(course):
     assert load_course(RULES) == before
 
 
+@pytest.mark.slow
 def test_a_changed_test_is_run_again():
     use_course(RULES)
     before = suite_digest()
@@ -133,6 +137,7 @@ def test_a_changed_test_is_run_again():
     assert suite_digest() != before
 
 
+@pytest.mark.slow
 def test_a_secret_test_is_graded_but_not_released():
     write({OURS: f"{HEAD}@pytest.mark.secret\n{TEST}"})
     released = checked_tree(ROOT, RULES)[OURS].decode()
@@ -140,13 +145,14 @@ def test_a_secret_test_is_graded_but_not_released():
     assert load_course(RULES).of_part("2B")[-1].is_secret
 
 
+@pytest.mark.slow
 def test_a_line_of_the_solution_is_not_released():
     write({OURS: f"{HEAD}{TEST}# prev_log_index = self.next_index[peer] - 1"})
     with pytest.raises(UsageError, match=r"test_2b_ours\.py:6 contains a line of the solution"):
         checked_tree(ROOT, RULES)
 
 
-@pytest.mark.exhaustive
+@pytest.mark.weekly
 @pytest.mark.parametrize("kind", ["whole", "small"])
 def test_an_update_renews_own_tests_only_with_the_course(course, kind):
     lab, more = course / "lab", "tests/labs/test_2b_more.py"
@@ -165,6 +171,7 @@ def test_an_update_renews_own_tests_only_with_the_course(course, kind):
     assert ((lab / OURS).exists(), (lab / more).exists()) == (False, True)
 
 
+@pytest.mark.slow
 def test_in_a_students_tree_only_released_tests_count(course, monkeypatch):
     write_release(QUIET, out=course / "lab", force=False, git=False, course=RULES)
     monkeypatch.chdir("lab")

@@ -30,6 +30,7 @@ def days(rules: Course, at: str) -> float:
     return found.result.days_late
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("due", "at", "started_days", "needs_zone"),
     [

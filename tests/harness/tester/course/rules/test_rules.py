@@ -230,6 +230,7 @@ def test_a_file_says_who_is_late(tmp_path):
     assert days_of(by_file(path, due, [taken("ann"), taken("bob")])[0]) == {"ann": 1.5, "bob": 0.0}
 
 
+@pytest.mark.slow
 def test_a_name_is_the_same_however_its_accents_are_written(tmp_path):
     """macOS writes o and two dots, most else one letter."""
     one, two = (unicodedata.normalize(form, "J\xf6rg") for form in ("NFC", "NFD"))
@@ -308,12 +309,14 @@ def test_hidden_seeds_are_of_the_submission_the_test_and_the_run():
     assert seeds.seed("a", "x", 0) != HiddenSeeds(SECRET + b".").seed("a", "x", 0)
 
 
+@pytest.mark.slow
 def test_the_secret_is_in_nothing_that_is_shown():
     seeds = HiddenSeeds(SECRET)
     assert SECRET.decode() not in f"{seeds!r} {seeds.fingerprint}"
     assert seeds.fingerprint == HiddenSeeds(SECRET).fingerprint != HiddenSeeds(SECRET + b".").fingerprint
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("encoding", ["utf-8", "utf-8-sig", "utf-16"])
 def test_rules_seeds_and_secret_are_the_same_in_the_encoding_of_any_editor(tmp_path, encoding):
     path = tmp_path / "file"
@@ -331,12 +334,14 @@ def test_rules_seeds_and_secret_are_the_same_in_the_encoding_of_any_editor(tmp_p
         assert read_secret(path).fingerprint == HiddenSeeds(secret).fingerprint
 
 
+@pytest.mark.slow
 def test_a_secret_may_be_bytes_that_are_no_text(tmp_path):
     for secret in (bytes(range(128, 160)), b"\xff\xfe" + bytes(range(1, 31)), b"\xff\xfe" + bytes(range(128, 159))):
         (tmp_path / "secret").write_bytes(secret)
         assert read_secret(tmp_path / "secret").fingerprint == HiddenSeeds(secret.strip()).fingerprint
 
 
+@pytest.mark.slow
 def test_a_secret_that_can_be_guessed_is_refused(tmp_path):
     (tmp_path / "secret").write_text("short\n")
     with pytest.raises(UsageError, match="5 characters, but needs 16"):

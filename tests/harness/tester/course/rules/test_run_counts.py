@@ -80,6 +80,7 @@ def test_a_courses_own_tests_and_parts_have_20_runs():
     assert run_count("tuned-1", "2A", "test_ours", "all") == run_count("tuned-1", "7A", "test_idle", "all") == 20
 
 
+@pytest.mark.slow
 def test_the_nearest_setting_decides():
     assert runs(f"runs = 7\n[part.2A]\n{TUNED}[test.test_idle]\nruns = 50") == runs(TUNED) | {"test_idle": 50}
     assert runs(f'{TUNED}[test.test_idle]\npolicy = "fraction"') == runs(TUNED) | {"test_idle": 20}
@@ -99,6 +100,7 @@ def test_tuned_runs_are_among_the_20_so_nobody_earns_less():
     assert RUNS.items() <= Counter(job.test for job in tuned).items()
 
 
+@pytest.mark.slow
 def test_runs_of_a_slow_test_cost_more():
     assert cpu_seconds(course("runs = 7")) == pytest.approx(7 * TABLE["2A"].seed_s)
     assert cpu_seconds(course("runs = 7"), polls=True) == pytest.approx(7 * TABLE["2A"].polling_s)

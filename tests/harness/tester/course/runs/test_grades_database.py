@@ -63,6 +63,7 @@ def test_what_is_put_in_comes_out(tmp_path):
         assert (store.fact("settings"), store.suite, store.count()) == ('{"x": 1}', "s1", 16)
 
 
+@pytest.mark.slow
 def test_artefacts_of_the_two_lowest_failing_runs_stay_in_whatever_order_they_come(tmp_path):
     jobs = [job for job in PLAN if job.digest == ANN.digest and job.test == "t"]
     others = [job for job in PLAN if job not in jobs]
@@ -76,6 +77,7 @@ def test_artefacts_of_the_two_lowest_failing_runs_stay_in_whatever_order_they_co
             assert not store.is_explained(jobs[2])
 
 
+@pytest.mark.slow
 def test_what_is_read_does_not_depend_on_the_order_of_the_outcomes(tmp_path):
     found = []
     outcomes = [failed(job) if job.run % 3 else Outcome(job, Status.PASSED) for job in PLAN]
@@ -192,6 +194,7 @@ def try_to_open(out: Path) -> str:
     return subprocess.run(command, capture_output=True, text=True, check=True, cwd=ROOT, timeout=60).stdout
 
 
+@pytest.mark.slow
 def test_a_second_process_is_refused(tmp_path):
     with Store(tmp_path):
         assert "another process is grading into" in try_to_open(tmp_path)
@@ -246,6 +249,7 @@ def test_the_file_can_be_read_by_others_meanwhile(tmp_path):
             assert other.execute("SELECT test, run, verdict FROM outcomes").fetchall() == [("t", 0, "no leader")]
 
 
+@pytest.mark.slow
 def test_a_student_keeps_earlier_results_under_a_new_name(tmp_path):
     """Whoever is told apart with --names later, or was graded by a program that kept Moodle's numbers in names."""
     file = "Bo Li_3_assignsubmission_file"

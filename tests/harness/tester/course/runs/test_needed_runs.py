@@ -54,6 +54,7 @@ def test_runs_end_when_the_points_are_certain(policy, statuses, runs, points):
     assert score_submission(ANN, [rule], found).is_final
 
 
+@pytest.mark.slow
 @given(st.sampled_from(["all", "fraction", "threshold"]), st.lists(st.sampled_from([PASSED, FAILED]), min_size=1))
 def test_points_are_those_of_all_runs_and_needless_runs_change_nothing(policy, statuses):
     rule = rule_of(policy=policy, runs=len(statuses))

@@ -43,6 +43,7 @@ def test_each_policy_applies_to_both_shares(runs, points):
     assert tuple(scored(made_up(runs, policy=policy)).total for policy in POLICIES) == points
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("policy", POLICIES)
 @pytest.mark.parametrize("cost", [0, 0.2, 1])
 def test_ending_early_changes_no_points_and_the_cost_changes_no_exit_code(policy, cost):
@@ -105,6 +106,7 @@ def test_a_harmful_run_keeps_its_report_after_many_risks(tmp_path, order):
         assert [bool(store.artefacts(each.job)) for each in found] == [True, False, False, True]
 
 
+@pytest.mark.slow
 def test_an_earlier_releases_grading_keeps_the_full_cost_until_the_key_is_set():
     def grade(part, stored, **keys):
         whole = course_from(keys, "", [part]).as_begun(stored).with_parts_of(stored)

@@ -64,7 +64,7 @@ def digest_and_run(folder: Path) -> tuple[str, tuple[bool, str]]:
         run.close()
 
 
-@pytest.mark.exhaustive(but=[str(number) for number in range(7, len(EDITS))])
+@pytest.mark.slow
 @pytest.mark.parametrize("number", range(len(EDITS)))
 def test_generated_edits_that_keep_the_digest_keep_the_run(tmp_path, number):
     """The first edit is in raft/, and may make it import more. Each further one is tried alone, on top of it."""
@@ -86,6 +86,7 @@ def test_generated_edits_that_keep_the_digest_keep_the_run(tmp_path, number):
     assert bool(kept) == ("raft.extra" not in EDITS[number])
 
 
+@pytest.mark.slow
 def test_each_test_of_the_lab_stays_in_its_part():
     assert [test.name for test in all_tests() if not stays_in_its_part(test)] == []
 
@@ -137,6 +138,7 @@ def lab(tmp_path, monkeypatch) -> Lab:
     return Lab(tmp_path / "class" / "ann", monkeypatch)
 
 
+@pytest.mark.slow
 def test_a_check_sandboxes_the_first_run_and_reuses_what_has_passed(lab):
     assert lab.check() == [True, False, False]
     assert "use no sandbox" in lab.printed
@@ -149,7 +151,7 @@ def test_a_check_sandboxes_the_first_run_and_reuses_what_has_passed(lab):
     assert lab.check() == [True, False, False]
 
 
-@pytest.mark.exhaustive
+@pytest.mark.weekly
 def test_nothing_is_reused_on_request_under_another_python_or_from_a_damaged_file(lab, monkeypatch):
     lab.check()
     assert len(lab.check("--fresh")) == 3
@@ -159,7 +161,7 @@ def test_nothing_is_reused_on_request_under_another_python_or_from_a_damaged_fil
     assert len(lab.check()) == 3
 
 
-@pytest.mark.exhaustive
+@pytest.mark.weekly
 def test_a_file_that_is_damaged_after_its_first_page_is_replaced(lab):
     lab.check()
     file = passed_runs.file_for(lab.folder)
@@ -168,7 +170,7 @@ def test_a_file_that_is_damaged_after_its_first_page_is_replaced(lab):
     assert (len(lab.check()), len(lab.check())) == (3, 0)
 
 
-@pytest.mark.exhaustive
+@pytest.mark.weekly
 def test_an_interrupted_check_does_not_advise_to_hand_in(lab, monkeypatch):
     def interrupt(*_: object) -> None:
         raise KeyboardInterrupt
@@ -181,7 +183,7 @@ def test_an_interrupted_check_does_not_advise_to_hand_in(lab, monkeypatch):
     assert ("graded; submit it" in lab.printed, "not decided" in lab.printed) == (True, False)
 
 
-@pytest.mark.exhaustive
+@pytest.mark.weekly
 def test_github_and_another_folder_get_only_sandboxed_runs(lab, monkeypatch, tmp_path):
     lab.check("--sandbox-all")
     for name in ("GITHUB_OUTPUT", "GITHUB_STEP_SUMMARY"):
@@ -190,7 +192,7 @@ def test_github_and_another_folder_get_only_sandboxed_runs(lab, monkeypatch, tmp
     assert lab.run("check", str(reference(tmp_path / "bob"))) == [True] * 3
 
 
-@pytest.mark.exhaustive
+@pytest.mark.weekly
 def test_a_failure_is_that_of_the_sandbox_and_ends_the_trust_in_its_test(lab):
     """Only under seed 2 does a server die at its start."""
     probe = "\nimport random\nprint(random.random())\n"
@@ -205,7 +207,7 @@ def test_a_failure_is_that_of_the_sandbox_and_ends_the_trust_in_its_test(lab):
     assert lab.check("--all-runs", code=1) == [False, True]
 
 
-@pytest.mark.exhaustive
+@pytest.mark.weekly
 def test_a_grading_reuses_only_its_own_runs_and_gives_the_same_results(lab):
     def grade(out: str, *options: str) -> list[bool]:
         return lab.run("grade", "class", "--seeds", "seeds", "--allow-unsandboxed", "--out", out, *options)

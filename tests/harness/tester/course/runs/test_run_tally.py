@@ -78,6 +78,7 @@ def test_the_accounts_agree_with_the_points():
     golden("\n".join(lines))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("policy", POLICIES)
 def test_runs_that_were_not_made_are_counted_too(policy):
     for runs, finished in itertools.product(itertools.product(".rH", repeat=3), (2, 4)):

@@ -33,6 +33,7 @@ def test_wilson_intervals_are_those_of_the_tables(passes: int, runs: int, low: f
     assert wilson(passes, runs) == pytest.approx((low, high), abs=5e-5)
 
 
+@pytest.mark.slow
 @given(st.integers(1, 2000).flatmap(lambda runs: st.tuples(st.integers(0, runs), st.just(runs))))
 def test_an_interval_holds_its_share_and_narrows_with_more_runs(counts: tuple[int, int]) -> None:
     passes, runs = counts
@@ -123,6 +124,7 @@ def test_runs_beyond_those_planned_and_of_other_tests_do_not_count() -> None:
     assert score.points == 10
 
 
+@pytest.mark.slow
 @given(st.sampled_from(POLICIES), st.lists(st.sampled_from([PASSED, FAILED, HARNESS, None]), min_size=1, max_size=7))
 def test_bounds_are_reached_whatever_open_runs_show(policy: str, known: list[Status | None]) -> None:
     rule = a_rule("2A", "test_x", points=7, runs=len(known), policy=policy)
@@ -146,6 +148,7 @@ def test_bounds_are_reached_whatever_open_runs_show(policy: str, known: list[Sta
 _COUNTS = st.integers(1, 30).flatmap(lambda runs: st.tuples(st.integers(0, runs), st.just(runs)))
 
 
+@pytest.mark.slow
 @given(
     st.lists(st.tuples(st.integers(0, 10_000), _COUNTS), min_size=1, max_size=12),
     st.integers(0, 100),

@@ -37,6 +37,7 @@ def test_a_report_shows_a_warning_as_far_as_it_shows_its_test(kind, warnings, co
         assert (text.count("it fell"), text.count("tester replay test_it")) == (warnings, commands)
 
 
+@pytest.mark.slow
 def test_check_prints_a_warning_once_with_a_command_that_shows_it(tmp_path, monkeypatch):
     choose(monkeypatch, ONE)
     monkeypatch.chdir(tmp_path)

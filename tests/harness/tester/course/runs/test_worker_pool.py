@@ -76,6 +76,7 @@ def worker(tmp_path) -> Iterator[Worker]:
 # ------------------------------------------------------------------ what a worker says
 
 
+@pytest.mark.slow
 def test_a_job_is_the_run_that_the_student_has(worker):
     answer = worker.do(task(REFERENCE, seed=7))
     assert isinstance(answer, Result)
@@ -90,6 +91,7 @@ def test_a_job_is_the_run_that_the_student_has(worker):
     run.clusters[0].journal.close()
 
 
+@pytest.mark.slow
 def test_a_failing_run_is_explained_by_the_students_own_names(tmp_path):
     broken = changed(
         "def get_state(self)", "def get_state(self):\n        raise KeyError('mine')\n\n    def other(self)"
@@ -118,6 +120,7 @@ def test_a_failing_run_is_explained_by_the_students_own_names(tmp_path):
     assert artefacts["timeline.html"].startswith(b"<!doctype html>")
 
 
+@pytest.mark.slow
 def test_what_cannot_be_compiled_fails_and_says_where(worker):
     answer = worker.do(task({**REFERENCE, "raft/raft.py": b"def (:\n"}))
     assert isinstance(answer, Result)
@@ -130,6 +133,7 @@ def test_what_cannot_be_compiled_fails_and_says_where(worker):
     assert "raft/raft.py" in answer.verdict.text
 
 
+@pytest.mark.slow
 def test_nothing_of_a_submission_runs_in_the_worker(worker):
     """It says in its verdict which process its code runs in: a child of the worker's fork server."""
     spy = changed(
@@ -154,6 +158,7 @@ def test_nothing_of_a_submission_runs_in_the_worker(worker):
     assert worker.pid == pid
 
 
+@pytest.mark.slow
 @pytest.mark.skipif(sys.platform != "linux", reason="only Linux has /proc")
 def test_a_worker_sees_no_more_of_the_environment_than_it_needs(worker, monkeypatch):
     monkeypatch.setenv("RAFTLAB_SECRET", "correct horse battery staple")
@@ -163,6 +168,7 @@ def test_a_worker_sees_no_more_of_the_environment_than_it_needs(worker, monkeypa
     assert b"PATH=" in environment
 
 
+@pytest.mark.slow
 def test_the_submissions_files_are_where_we_put_them(worker, tmp_path):
     assert isinstance(worker.do(task(REFERENCE)), Result)
     (tree,) = (tmp_path / "worker" / "trees").iterdir()
@@ -176,6 +182,7 @@ def test_the_submissions_files_are_where_we_put_them(worker, tmp_path):
 # ------------------------------------------------------------------ workers that are lost
 
 
+@pytest.mark.slow
 def test_a_worker_that_is_killed_costs_its_own_job_which_is_tried_again(tmp_path):
     jobs = [Job(digest_of(REFERENCE), "2A", "test_initial_election", run, run) for run in range(4)]
     doubted: list[Job] = []
@@ -195,6 +202,7 @@ def test_a_worker_that_is_killed_costs_its_own_job_which_is_tried_again(tmp_path
     assert [outcome.job for outcome in outcomes if outcome.attempts == 2] == doubted
 
 
+@pytest.mark.slow
 def test_a_worker_lost_twice_is_the_harness_fault(tmp_path, monkeypatch):
     monkeypatch.setattr("sys.executable", "/bin/false")
     jobs = [Job(digest_of(REFERENCE), "2A", "test_initial_election", 0, 1)]
@@ -216,6 +224,7 @@ def test_workers_are_spread_over_the_cpus_also_if_there_are_more_of_them(monkeyp
         each[1].close()
 
 
+@pytest.mark.slow
 def test_a_worker_that_stands_still_is_lost(tmp_path):
     worker = Worker(tmp_path / "worker", limits=Limits())
     assert isinstance(worker.do(task(REFERENCE)), Result)
@@ -230,6 +239,7 @@ def test_a_worker_that_stands_still_is_lost(tmp_path):
     worker.end()
 
 
+@pytest.mark.slow
 def test_a_worker_that_grows_too_large_is_lost(tmp_path):
     worker = Worker(tmp_path / "worker", limits=Limits(memory=1 << 20))
     answer = worker.do(task(REFERENCE))
@@ -238,6 +248,7 @@ def test_a_worker_that_grows_too_large_is_lost(tmp_path):
     worker.end()
 
 
+@pytest.mark.slow
 def test_no_process_outlives_its_pool(tmp_path):
     with LocalPool(2, tmp_path / "work", limits=Limits()) as pool:
         running = pool.run(task(REFERENCE, seed=seed) for seed in range(10))
@@ -258,6 +269,7 @@ def _is_there(pid: int) -> bool:
         return False
 
 
+@pytest.mark.slow
 def test_a_pool_asks_for_no_job_before_it_can_begin(tmp_path):
     asked: list[int] = []
 
@@ -275,6 +287,7 @@ def test_a_pool_asks_for_no_job_before_it_can_begin(tmp_path):
 # ------------------------------------------------------------------ whose fault it is
 
 
+@pytest.mark.slow
 def test_a_run_that_is_far_too_slow_is_the_submissions_fault_twice_alone(tmp_path, monkeypatch):
     monkeypatch.setattr(
         "tester.course.runs.run_jobs.BUSY", 0.01
@@ -296,6 +309,7 @@ def test_a_run_that_is_far_too_slow_is_the_submissions_fault_twice_alone(tmp_pat
     assert [outcome.attempts for outcome in outcomes] == [2, 1], "the second run's is as the first's"
 
 
+@pytest.mark.slow
 def test_one_worker_repeats_a_doubtful_run_before_it_goes_on(tmp_path):
     """When Gradescope's time is over, what is known by then counts."""
     names = ["test_initial_election", "test_initial_election", "test_re_election"]
@@ -341,6 +355,7 @@ def test_a_run_that_was_kept_waiting_is_not():
     assert fault.artefacts == {"harness.txt": b"Traceback \xe2\x80\xa6\nTypeError: no\n"}
 
 
+@pytest.mark.slow
 @pytest.mark.skipif(sys.platform != "linux", reason="only Linux has /proc")
 def test_memory_stays_as_it_is(worker):
     """Eight different submissions, three runs each: after the first ones the worker does not grow."""

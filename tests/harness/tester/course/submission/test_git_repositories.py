@@ -16,6 +16,8 @@ from tests.harness.tester.course.a_class import GIT
 from tests.harness.tester.course.handed_in import GOOD, make_folder, one, reason, submission
 from tests.harness.verdicts import golden
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.fixture
 def repository(tmp_path) -> Path:

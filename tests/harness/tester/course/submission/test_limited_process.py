@@ -14,6 +14,7 @@ from tests.harness.skips import NotApplicable
 MB = 1 << 20
 
 
+@pytest.mark.slow
 @pytest.mark.skipif(sys.platform != "linux", reason="only Linux limits the address space")
 def test_the_limit_counts_only_what_the_function_adds():
     with mmap.mmap(-1, 3000 * MB, flags=mmap.MAP_PRIVATE, prot=mmap.PROT_READ):
@@ -48,6 +49,7 @@ def test_the_child_collects_its_own_garbage_but_not_its_parents(collects):
         gc.enable()
 
 
+@pytest.mark.slow
 def test_a_parent_may_have_many_open_files():
     with contextlib.ExitStack() as stack:
         try:

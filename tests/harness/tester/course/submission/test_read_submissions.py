@@ -26,6 +26,7 @@ from tests.harness.verdicts import golden
 # ------------------------------------------------------------------ what is taken
 
 
+@pytest.mark.slow
 def test_only_the_students_files_are_taken_whatever_they_come_in(tmp_path):
     files = {**GOOD, "README.md": b"", "tester/cli.py": b"evil", "raft/notes.txt": b"", "setup.py": b"evil"}
     with_folder = {f"student-42/{name}": content for name, content in files.items()}
@@ -49,6 +50,7 @@ def test_only_the_students_files_are_taken_whatever_they_come_in(tmp_path):
     assert [submission(path).name for path in paths] == ["folder", "a", "b", "c", "d", "e", "f"]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("make", [make_folder, make_zip])
 def test_modules_beside_the_packages_are_taken_if_they_are_imported(tmp_path, make):
     helpers = {"util.py": b"from tools import logs\n", "tools/__init__.py": b"", "tools/logs.py": b""}
@@ -57,6 +59,7 @@ def test_modules_beside_the_packages_are_taken_if_they_are_imported(tmp_path, ma
     assert submission(make(tmp_path / ("a.zip" if make is make_zip else "a"), files | others)).files == files
 
 
+@pytest.mark.slow
 def test_a_lone_file_that_fits_no_package_is_refused_wherever_it_lies(tmp_path):
     make_folder(tmp_path / "class" / "ann", GOOD)
     alone = make_folder(tmp_path / "class", {"zoe.py": b"print(1)"}) / "zoe.py"
@@ -70,6 +73,7 @@ def test_a_lone_file_that_fits_no_package_is_refused_wherever_it_lies(tmp_path):
     assert names == {"zoe", "eve"}
 
 
+@pytest.mark.slow
 def test_documents_and_grades_beside_submissions_are_nobodys_work(tmp_path):
     make_folder(tmp_path / "ann", GOOD)
     Store(tmp_path / "grades").close()
@@ -79,12 +83,14 @@ def test_documents_and_grades_beside_submissions_are_nobodys_work(tmp_path):
     assert passed_over([str(tmp_path)]) == [str(tmp_path / name) for name in ("Report.DOCX", "grades", "marks.xlsx")]
 
 
+@pytest.mark.slow
 def test_the_name_it_was_handed_in_under_is_kept(tmp_path):
     odd = submission(make_folder(tmp_path / "Müller, Jörg_123", GOOD))
     assert (odd.name, odd.original) == (safe_name("Müller, Jörg_123"), "Müller, Jörg_123")
     assert submission(make_folder(tmp_path / "ann", GOOD)).original == ""
 
 
+@pytest.mark.slow
 def test_names_of_old_programs_that_are_no_utf_8_can_be_kept(tmp_path):
     """As unzip leaves them of an archive that was packed on Windows."""
     for name in (b"J\xfcrg", b"J\xf6rg"):
@@ -103,6 +109,7 @@ def test_names_of_old_programs_that_are_no_utf_8_can_be_kept(tmp_path):
             assert len(store.submissions()) == 2
 
 
+@pytest.mark.slow
 def test_names_in_a_zip_are_utf_8_also_if_it_does_not_say_so(tmp_path):
     """As Debian's zip packs them."""
     path = make_zip(tmp_path / "all.zip", {f"{name}/raft/x.py": name.encode() for name in ("J__rg", "ann")})
@@ -119,6 +126,7 @@ def test_the_digest_says_which_bytes_are_in_which_file():
     assert digest_of({"a": b"", "b": b"x"}) != digest_of({"a": b"x", "b": b""})
 
 
+@pytest.mark.slow
 def test_many_come_in_a_folder_in_an_archive_or_as_arguments(tmp_path):
     class_folder = tmp_path / "class"
     students = make_class(class_folder, 5, names=["double-vote", "any-log-wins"], without=NOT_OF_THE_LAB)
@@ -152,6 +160,7 @@ def test_many_come_in_a_folder_in_an_archive_or_as_arguments(tmp_path):
         assert "no Python files in raft/, kvraft/, shardkv/, txnkv/ or mapreduce/" in cid.reason
 
 
+@pytest.mark.slow
 def test_a_project_called_raft_is_not_taken_for_the_package(tmp_path):
     files = {
         f"raft/{name}": content for name, content in {**GOOD, "notes.py": b"", "venv/a/b/c/d/e/f/g/h/i/j": b""}.items()
@@ -167,6 +176,7 @@ def test_a_project_called_raft_is_not_taken_for_the_package(tmp_path):
     assert submission(make_zip(tmp_path / "t.zip", package)).files == package
 
 
+@pytest.mark.slow
 def test_one_students_work_that_looks_like_a_class_is_told_of(tmp_path):
     make_folder(tmp_path / "late" / "ann" / "lab", GOOD)
     two = {f"{folder}/{name}": content for folder in ("old", "new") for name, content in GOOD.items()}
@@ -187,6 +197,7 @@ def test_what_is_not_taken_of_raft_is_noted(tmp_path):
     golden("\n".join(odd.notes))
 
 
+@pytest.mark.slow
 def test_of_two_with_one_name_the_first_is_taken(tmp_path):
     a, b = make_folder(tmp_path / "1" / "ann", GOOD), make_folder(tmp_path / "2" / "ann", GOOD)
     first, second = (taken.result for taken in of_students(take_all([str(a), str(b)])))
@@ -194,6 +205,7 @@ def test_of_two_with_one_name_the_first_is_taken(tmp_path):
     golden(second.reason)
 
 
+@pytest.mark.slow
 def test_a_name_that_is_there_twice_takes_no_other_students_name(tmp_path):
     names = ("1/ann", "2/ann", "2/ann-2")
     for name in names:
@@ -206,6 +218,7 @@ def test_a_name_that_is_there_twice_takes_no_other_students_name(tmp_path):
     assert safe_name("ann~2") != "ann~2", "nor that of one who is graded another time"
 
 
+@pytest.mark.slow
 def test_who_hands_in_again_what_could_not_be_taken_is_graded(tmp_path):
     (tmp_path / "ann.rar").write_bytes(b"Rar!")
     make_zip(tmp_path / "ann.zip", GOOD)
@@ -215,6 +228,7 @@ def test_who_hands_in_again_what_could_not_be_taken_is_graded(tmp_path):
     assert isinstance(second, Refusal)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("files", "expected"),
     [
@@ -260,6 +274,7 @@ def test_what_cannot_be_understood_or_is_too_large_is_refused(tmp_path, files, e
         assert expected in reason(make_zip(tmp_path / "s.zip", files))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("file", ["mine.py", "lab/mine.py"])
 def test_code_in_another_place_is_pointed_at(tmp_path, file):
     expected = f"; move {file} into the package folder that it belongs to"
@@ -268,6 +283,7 @@ def test_code_in_another_place_is_pointed_at(tmp_path, file):
     assert reason(make_zip(tmp_path / "s.zip", {file: b""})).endswith(expected)
 
 
+@pytest.mark.slow
 def test_a_comment_below_code_declares_no_encoding(tmp_path):
     files = {"raft/x.py": b"import os\n# Encoding: entries are tuples\n"}
     compile(files["raft/x.py"], "x.py", "exec")

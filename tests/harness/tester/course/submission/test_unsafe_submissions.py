@@ -34,6 +34,7 @@ def tar_of(kind: bytes, name: str = "raft/link.py", **fields: object) -> tarfile
     return info
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "name",
     [
@@ -61,6 +62,7 @@ def test_a_path_that_no_honest_program_writes_is_refused(tmp_path, name):
         assert any(word in reason(archive) for word in ("absolute", "leads out", "uses", "too long", "255"))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "name",
     [
@@ -90,17 +92,20 @@ def test_what_is_not_taken_may_be_called_as_it_likes(tmp_path):
     assert all(map(str.isprintable, bob.left_out))
 
 
+@pytest.mark.slow
 def test_a_folder_that_looks_like_raft_is_refused(tmp_path):
     look_alike = {**GOOD, "r\N{FULLWIDTH LATIN SMALL LETTER A}ft/x.py": b""}
     assert "must be called raft" in reason(make_zip(tmp_path / "s.zip", look_alike))
 
 
+@pytest.mark.slow
 def test_a_member_that_is_there_twice_is_refused(tmp_path):
     twice = [*GOOD.items(), ("./raft//__init__.py", b"evil")]
     assert "'raft/__init__.py' occurs twice" in reason(make_zip(tmp_path / "s.zip", twice))
     assert "'raft/__init__.py' occurs twice" in reason(make_tar(tmp_path / "s.tar", twice))
 
 
+@pytest.mark.slow
 def test_a_file_that_is_a_folder_too_is_refused_and_the_others_go_on(tmp_path):
     for entry in ("./raft/__init__.py", "raft//__init__.py"):
         folder = tar_of(tarfile.DIRTYPE, "raft/__init__.py")
@@ -113,6 +118,7 @@ def test_a_file_that_is_a_folder_too_is_refused_and_the_others_go_on(tmp_path):
     assert isinstance(bob, Refusal)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "info",
     [
@@ -130,6 +136,7 @@ def test_links_and_devices_are_refused(tmp_path, info):
     assert "only files and folders are allowed" in reason(make_tar(tmp_path / "s.tar", [*files, (info, b"")]))
 
 
+@pytest.mark.slow
 def test_links_and_devices_elsewhere_are_left_out(tmp_path):
     links = (".venv/bin/python", "raft/.venv/bin/python")
     files = [*GOOD.items(), *((tar_of(tarfile.SYMTYPE, link, linkname="/usr/bin/python3"), b"") for link in links)]
@@ -140,12 +147,14 @@ def test_links_and_devices_elsewhere_are_left_out(tmp_path):
     assert submission(folder).files == GOOD
 
 
+@pytest.mark.slow
 def test_a_symbolic_link_in_a_zip_is_refused(tmp_path):
     link = zipfile.ZipInfo("raft/secret.py")
     link.create_system, link.external_attr = 3, (stat.S_IFLNK | 0o777) << 16
     assert "'raft/secret.py' is a link" in reason(make_zip(tmp_path / "s.zip", [*GOOD.items(), (link, b"/etc/passwd")]))
 
 
+@pytest.mark.slow
 def test_links_fifos_and_sockets_in_a_folder_are_refused(tmp_path):
     for name, make in (
         ("link", lambda path: path.symlink_to("/etc/passwd")),
@@ -160,6 +169,7 @@ def test_links_fifos_and_sockets_in_a_folder_are_refused(tmp_path):
     assert "'kvraft' is a link" in reason(folder)
 
 
+@pytest.mark.slow
 def test_an_encrypted_zip_is_refused(tmp_path):
     path = make_zip(tmp_path / "s.zip", GOOD)
     data = bytearray(path.read_bytes())
@@ -170,12 +180,14 @@ def test_an_encrypted_zip_is_refused(tmp_path):
     assert "encrypted" in reason(path)
 
 
+@pytest.mark.slow
 def test_a_name_that_goes_on_behind_a_nul_is_refused(tmp_path):
     path = make_zip(tmp_path / "s.zip", {**GOOD, "raft/x.pyQQevil": b""})
     path.write_bytes(path.read_bytes().replace(b"raft/x.pyQQevil", b"raft/x.py\0Qevil"))
     golden(reason(path))
 
 
+@pytest.mark.slow
 def test_bombs_are_refused_before_they_go_off(tmp_path):
     bomb = bytes(20 << 20)
     golden(reason(make_zip(tmp_path / "a.zip", {**GOOD, "raft/bomb.py": bomb})))
@@ -187,6 +199,7 @@ def test_bombs_are_refused_before_they_go_off(tmp_path):
         assert "unpacks to more than 200 times its size" in reason(tmp_path / name)
 
 
+@pytest.mark.slow
 def test_headers_are_not_believed(tmp_path):
     path = make_zip(tmp_path / "s.zip", {**GOOD, "raft/bomb.py": b"#" * (8 << 20)})
     data = bytearray(path.read_bytes())
@@ -200,12 +213,14 @@ def test_headers_are_not_believed(tmp_path):
     assert reason(tmp_path / "h.tar")
 
 
+@pytest.mark.slow
 def test_a_sparse_file_is_refused(tmp_path):
     sparse = tarfile.TarInfo("raft/sparse.py")
     sparse.pax_headers = {"GNU.sparse.major": "1", "GNU.sparse.minor": "0", "GNU.sparse.realsize": str(1 << 40)}
     assert reason(make_tar(tmp_path / "s.tar", [*GOOD.items(), (sparse, b"1\n0\n0\n" + bytes(506))]))
 
 
+@pytest.mark.slow
 def test_too_many_members_are_refused(tmp_path, monkeypatch):
     monkeypatch.setattr(folders_and_archives, "MOST_MEMBERS", 50)
     many = {**GOOD, **{f"junk/{n}": b"" for n in range(60)}}
@@ -213,6 +228,7 @@ def test_too_many_members_are_refused(tmp_path, monkeypatch):
     assert "more than 50 files and folders" in reason(make_tar(tmp_path / "s.tar", many))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("folders", [1, 2])
 def test_an_untidy_folder_with_too_many_files_is_refused(tmp_path, monkeypatch, folders):
     monkeypatch.setattr(folders_and_archives, "MOST_MEMBERS", 50)
@@ -220,6 +236,7 @@ def test_an_untidy_folder_with_too_many_files_is_refused(tmp_path, monkeypatch, 
     assert "more than 50 files and folders" in take_folder(make_folder(tmp_path / "s", many)).reason
 
 
+@pytest.mark.slow
 def test_an_archive_beside_the_code_is_not_opened(tmp_path):
     inner = make_zip(tmp_path / "inner.zip", GOOD).read_bytes()
     taken = submission(make_zip(tmp_path / "both.zip", {**GOOD, "raft/inner.zip": inner}))
@@ -227,12 +244,14 @@ def test_an_archive_beside_the_code_is_not_opened(tmp_path):
     golden("\n".join(taken.notes))
 
 
+@pytest.mark.slow
 def test_folders_without_end_are_refused(tmp_path):
     folder = make_folder(tmp_path / "s", GOOD)
     (folder / "raft" / ("d/" * 70)).mkdir(parents=True)
     assert "too long" in reason(folder)
 
 
+@pytest.mark.slow
 def test_nothing_is_written(tmp_path, monkeypatch):
     inside = tmp_path / "here"
     inside.mkdir()
@@ -243,6 +262,7 @@ def test_nothing_is_written(tmp_path, monkeypatch):
     assert sorted(path.name for path in tmp_path.rglob("*")) == ["here", "s.zip", "t.tar.gz"]
 
 
+@pytest.mark.slow
 def test_what_takes_too_long_or_too_much_costs_itself_only():
     assert apart(lambda: {"a": b"x"}) == {"a": b"x"}
     for endless in (lambda: bytearray(1 << 33), lambda: os.kill(os.getpid(), 9)):
@@ -257,6 +277,7 @@ def test_what_takes_too_long_or_too_much_costs_itself_only():
         apart(spin, wall_s=0.2)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("form", ["zip", "tar", "tar.gz", "tar.xz", "tar.bz2"])
 def test_damaged_archives_are_taken_or_refused_and_nothing_else(tmp_path, form):
     """A fuzz: bytes changed, cut out, doubled. Whatever is taken has names and contents that may be."""

@@ -18,6 +18,8 @@ from tests.harness.tester.course.handed_in import make_folder, make_zip
 from tests.harness.tester.instructor.recorded import of_students
 from tests.harness.verdicts import golden
 
+pytestmark = pytest.mark.slow
+
 CODE = b"class Raft: ...\n"
 WORK = {"raft/raft.py": CODE}
 OLD = {"raft/raft.py": b"class Raft: 'old'\n"}

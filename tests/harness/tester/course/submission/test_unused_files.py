@@ -8,6 +8,8 @@ from tester.course.submission.given_files import own_files
 from tester.instructor.intake.read_download import take_all
 from tests.harness.tester.course.handed_in import GOOD, make_tar, make_zip
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.mark.parametrize("other", ["lab1/mapreduce/w.py", "MapReduce/w.py", "mapreduce/w.py"])
 @pytest.mark.parametrize(("make", "name"), [(make_zip, "ada.zip"), (make_tar, "ada.tar")])

@@ -40,17 +40,20 @@ def pages(tmp_path):
     return of
 
 
+@pytest.mark.slow
 def test_the_headers(pages):
     written = pages(f"runs = 5\n{RULES}", OURS | {"docs/handouts/2b-our test.md": b"# Our test\n"})
     golden("".join(written[name].partition("<!-- end -->")[0] for name in ("0", "2a", "2b", "2c", "threads")))
 
 
+@pytest.mark.slow
 def test_only_the_header_is_added_to_a_page_with_the_default_points(pages):
     for name, text in pages('name = "Systems"').items():
         without = re.sub(r"<!-- course -->.*?<!-- end -->\n\n", "", text, count=1, flags=re.DOTALL)
         assert without.encode() == OURS[f"docs/handouts/{name}.md"] != text.encode()
 
 
+@pytest.mark.slow
 def test_every_list_and_table_has_the_courses_points(pages):
     tests = load_course(None, parts=[part.name for part in LAB_PARTS]).tests
     written = pages("".join(f"test.{rule.test}.points = 2.5\n" for rule in tests))
@@ -61,6 +64,7 @@ def test_every_list_and_table_has_the_courses_points(pages):
         assert re.search(rf"^\| \[{part.name}\].*\| {total:g} \|$", written["0"], re.MULTILINE)
 
 
+@pytest.mark.slow
 def test_a_page_that_was_copied_from_a_lab_gets_todays_header_and_points(pages):
     copies = {f"docs/handouts/{name}.md": text.encode() for name, text in pages(RULES).items()}
     assert pages('name = "Next year"', copies) == pages('name = "Next year"')

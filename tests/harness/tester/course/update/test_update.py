@@ -123,6 +123,7 @@ def test_a_tree_in_which_nothing_is_written_becomes_the_release(tree, newest):
     assert "is up to date with the lab in" in update(tree)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("file", ["tests/labs/test_2a_election.py", "tests/labs/test_2e_slow.py", "labrpc/network.py"])
 def test_an_edit_can_be_undone_before_the_update_is_committed(tree, file):
     update(tree)
@@ -131,6 +132,7 @@ def test_an_edit_can_be_undone_before_the_update_is_committed(tree, file):
     assert contents(tree)[file] == NEXT[file]
 
 
+@pytest.mark.slow
 def test_damaged_copies_restore_nothing(tree):
     update(tree)
     write(tree, {"tests/labs/test_2e_slow.py": "edited = 1", COPIES: "damaged"})
@@ -156,6 +158,7 @@ def test_what_the_student_wrote_stays(tree):
     assert "your raft/ lacks:\n  Raft.transfer  2E: let `to` lead\n" in told
 
 
+@pytest.mark.slow
 def test_skeletons_are_not_replaced_for_a_docstring_alone(tree, monkeypatch):
     """In a course's repository that would be a conflict with each student's code."""
     reworded = release_of(FIRST | {"raft/raft.py": RAFT.replace("Appends a", "Appends the")})
@@ -187,6 +190,7 @@ def test_edits_stay_in_place_where_the_release_changes_nothing(tree):
     assert not (tree / "kept-edits").exists()
 
 
+@pytest.mark.slow
 def test_settings_that_were_changed_stay_with_the_new_ones_beside_them(tree, monkeypatch):
     newer = release_of(NEXT | {"Makefile": "all: test\n", "pyproject.toml": '[project]\nversion = "0.2.0"\n'})
     monkeypatch.setattr("tester.course.update.update_tree.current_release", lambda *_: newer)
@@ -209,6 +213,7 @@ def test_packages_that_the_lab_needs_now_are_to_be_installed(tree, monkeypatch):
 # ------------------------------------------------------------------ what a course left out
 
 
+@pytest.mark.slow
 def test_parts_that_a_course_left_out_stay_out_and_new_parts_come(tree):
     for file in ("tests/labs/test_4a_service.py", "docs/handouts/4a.md"):
         (tree / file).unlink()
@@ -248,6 +253,7 @@ def test_a_page_that_was_deleted_stays_away_but_the_lab_is_made_whole(tree):
     assert (tree / "labrpc/network.py").read_text() == NEXT["labrpc/network.py"]
 
 
+@pytest.mark.slow
 def test_the_courses_rules_stay_and_it_says_if_they_name_a_test_that_is_gone(tree):
     rules = "[test.test_initial_election]\npoints = 5\n"
     marker = marker_of(("raft", "kvraft"), release_of(FIRST | {"course.toml": rules}).files)
@@ -261,6 +267,7 @@ def test_the_courses_rules_stay_and_it_says_if_they_name_a_test_that_is_gone(tre
 # ------------------------------------------------------------------ trees without release.json
 
 
+@pytest.mark.slow
 def test_without_a_marker_everything_that_is_replaced_is_kept(tree):
     (tree / MARKER).unlink()
     write(tree, {"raft/raft.py": "mine", "tests/labs/test_mine.py": "", "labrpc/network.py": "print()\n"})
@@ -275,6 +282,7 @@ def test_without_a_marker_everything_that_is_replaced_is_kept(tree):
     assert "is up to date" in update(tree)
 
 
+@pytest.mark.slow
 def test_a_marker_that_was_deleted_is_found_in_git(tree):
     def git(*arguments: str) -> None:
         subprocess.run(["git", "-c", "user.name=a", "-c", "user.email=b", *arguments], cwd=tree, check=True)
@@ -292,6 +300,7 @@ def test_a_marker_that_was_deleted_is_found_in_git(tree):
 # ------------------------------------------------------------------ what goes wrong
 
 
+@pytest.mark.slow
 def test_a_dry_run_says_the_same_and_writes_nothing(tree):
     write(tree, {"tests/labs/test_2a_election.py": "print()\n", "raft/raft.py": "mine", "README.md": "mine"})
     before = contents(tree)
@@ -300,6 +309,7 @@ def test_a_dry_run_says_the_same_and_writes_nothing(tree):
     assert told == update(tree) + "nothing was written (--dry-run)\n"
 
 
+@pytest.mark.slow
 def test_interrupted_at_any_step_it_can_be_run_again(tree, tmp_path, monkeypatch):
     """Each step that changes the tree is the last one once."""
     write(tree, {"tests/labs/test_2a_election.py": "print()\n", "docs/old.md": "mine", "raft/raft.py": "mine"})
@@ -333,6 +343,7 @@ def test_interrupted_at_any_step_it_can_be_run_again(tree, tmp_path, monkeypatch
     assert steps > 20
 
 
+@pytest.mark.slow
 def test_a_full_disk_leaves_the_tree_as_it_was(tree, monkeypatch):
     before = contents(tree)
 
@@ -366,11 +377,13 @@ def tree_with_setup_py(tree) -> Path:
     return tree
 
 
+@pytest.mark.slow
 def test_setup_py_goes_with_the_pyproject_that_needed_it(tree_with_setup_py):
     update(tree_with_setup_py)
     assert contents(tree_with_setup_py).keys() == {*NEXT, MARKER}
 
 
+@pytest.mark.slow
 def test_setup_py_stays_as_long_as_an_edited_pyproject_needs_it(tree_with_setup_py):
     tree = tree_with_setup_py
     write(tree, {"pyproject.toml": f"{SETUPTOOLS}[tool.mine]\n"})
@@ -389,6 +402,7 @@ def test_something_else_in_the_place_of_a_file_is_an_error(tree):
         update(tree)
 
 
+@pytest.mark.slow
 def test_only_students_trees_are_updated(tmp_path, tree):
     with pytest.raises(UsageError, match="there is no folder"):
         update(tmp_path / "nowhere")

@@ -56,6 +56,7 @@ def outputs(step):
     return dict(line.split("=", 1) for line in (step / "output").read_text().splitlines())
 
 
+@pytest.mark.slow
 def test_a_push_gets_its_points(step):
     tree = students_tree(step / "lab")
     shutil.copytree(plant_mutant("double-vote", step / "work") / "raft", tree / "raft", dirs_exist_ok=True)
@@ -143,6 +144,7 @@ def test_a_new_lab_gets_a_workflow_which_only_force_replaces(tmp_path):
     assert "--runs" not in (tree / WORKFLOW).read_text(), "a new lab's workflow follows the course"
 
 
+@pytest.mark.slow
 def test_a_verdict_stays_text_and_is_shortened(step):
     rules = [a_rule("2A", f"test_{number}", runs=1) for number in range(100)]
     known = [each for rule in rules for each in outcomes("d", rule, [FAILED], "a|b <img> [x](y)\n# z" + "§" * 2000)]
@@ -167,6 +169,7 @@ def test_the_status_mentions_secret_tests(step):
     assert all("40 more" in text for text in (outputs(step)["summary"], (step / "summary").read_text()))
 
 
+@pytest.mark.slow
 def test_a_push_that_runs_out_of_time_is_scored_by_one_run_of_each_test_of_each_part(step, monkeypatch):
     monkeypatch.chdir(echo_course(step))
     monkeypatch.setattr(GradingProgress, "outcome", mock.Mock(side_effect=[None, None, None, KeyboardInterrupt]))

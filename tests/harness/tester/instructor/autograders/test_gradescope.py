@@ -141,11 +141,13 @@ def _run(root: Path, python: str = sys.executable) -> tuple[dict[str, Any], str]
 # ---------------------------------------------------------------------- the zip
 
 
+@pytest.mark.slow
 def test_the_same_inputs_give_the_same_bytes(inputs: tuple[Path, Path]) -> None:
     assert autograder_zip(*inputs, AutograderSettings()) == autograder_zip(*inputs, AutograderSettings())
     assert autograder_zip(*inputs, AutograderSettings()) != autograder_zip(*inputs, AutograderSettings(runs=2))
 
 
+@pytest.mark.slow
 def test_the_zip_holds_what_grades_and_no_solution(inputs: tuple[Path, Path]) -> None:
     with zipfile.ZipFile(io.BytesIO(autograder_zip(*inputs, AutograderSettings()))) as archive:
         modes = {info.filename: info.external_attr >> 16 & 0o777 for info in archive.infolist()}
@@ -169,6 +171,7 @@ def test_the_zip_holds_what_grades_and_no_solution(inputs: tuple[Path, Path]) ->
     assert not [name for name, text in texts.items() if text in solution]
 
 
+@pytest.mark.slow
 def test_what_is_installed_has_an_exact_version(inputs: tuple[Path, Path]) -> None:
     with zipfile.ZipFile(io.BytesIO(autograder_zip(*inputs, AutograderSettings()))) as archive:
         needed = archive.read("requirements.txt").decode().split()
@@ -191,6 +194,7 @@ esac
 """Stands for every Python in setup.sh, and for the installer of another one."""
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("minor", "python"),
     [(12, "tools/python3"), (10, "source/python/bin/python3"), (8, None)],
@@ -228,6 +232,7 @@ def test_the_image_gets_a_python_that_is_new_enough(tmp_path: Path, minor: int, 
 # ---------------------------------------------------------------------- a submission
 
 
+@pytest.mark.slow
 def test_a_submission_is_graded_and_has_results(autograder: Callable[..., Path]) -> None:
     root = autograder(GRADES, metadata={"created_at": CREATED, "assignment": {"due_date": DUE}})
     (root / "tester.py").write_text("raise SystemExit('imported from the current folder')")
@@ -253,7 +258,7 @@ def test_a_submission_is_graded_and_has_results(autograder: Callable[..., Path])
     assert "replay: tester replay test_re_election --seed 71" in failing["output"]
 
 
-@pytest.mark.exhaustive
+@pytest.mark.weekly
 def test_when_the_time_is_over_the_finished_runs_are_scored(autograder: Callable[..., Path]) -> None:
     root = autograder(STOPS, minutes=1.25)
 
@@ -268,7 +273,7 @@ def test_when_the_time_is_over_the_finished_runs_are_scored(autograder: Callable
     assert "stopped after 15 s" in stdout
 
 
-@pytest.mark.exhaustive(but=["is killed"])
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("grade", "what"),
     [
@@ -287,6 +292,7 @@ def test_a_failure_of_ours_is_said_and_has_no_score(autograder: Callable[..., Pa
     assert SECRET not in json.dumps(results)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("python", ["/nowhere/python", "killed"])
 def test_results_say_so_when_not_even_python_runs(autograder: Callable[..., Path], tmp_path: Path, python: str) -> None:
     if python == "killed":
@@ -342,6 +348,7 @@ def test_without_metadata_a_submission_is_in_time(tmp_path: Path, capsys: pytest
 # ---------------------------------------------------------------------- the command
 
 
+@pytest.mark.slow
 def test_too_little_time_is_told_before_anything_is_uploaded(tmp_path: Path, inputs: tuple[Path, Path]) -> None:
     fixed = ["gradescope", "--course", inputs[0], "--hidden-seed-file", inputs[1], "--out", tmp_path / "a.zip"]
 

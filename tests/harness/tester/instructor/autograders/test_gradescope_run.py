@@ -52,6 +52,7 @@ def results_after(tmp_path, monkeypatch):
     return run
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("code", "statuses", "why"),
     [
@@ -70,6 +71,7 @@ def test_an_unfinished_grading_is_scored_by_its_finished_runs(results_after, cap
     assert "`tester grade` on the export" in capsys.readouterr().out
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("code", "statuses", "why"),
     [(STOPPED, [[], []], "before anything was graded"), (3, [[PASSED], []], "exit code 3")],

@@ -119,6 +119,7 @@ def unpacked(files: Files, folder: Path) -> Path:
     return folder
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("files", "students", "authors"), SYSTEMS.values(), ids=SYSTEMS)
 def test_everybody_is_graded_once_from_the_zip_and_from_the_folder(tmp_path, files, students, authors):
     expected = dict(zip(students, authors, strict=True))
@@ -136,6 +137,7 @@ def test_everybody_is_graded_once_from_the_zip_and_from_the_folder(tmp_path, fil
         assert found(place) == expected, place
 
 
+@pytest.mark.slow
 def test_a_course_systems_class_is_no_doubtful_one(tmp_path):
     for number, files in enumerate((MOODLE, CANVAS, GRADESCOPE, GITHUB)):
         one = unpacked(files, tmp_path / str(number))
@@ -147,6 +149,7 @@ def test_a_course_systems_class_is_no_doubtful_one(tmp_path):
     )
 
 
+@pytest.mark.slow
 def test_one_student_of_a_download_has_the_same_name_as_in_the_class(tmp_path):
     moodle, canvas, github = (
         unpacked(files, tmp_path / name) for name, files in (("m", MOODLE), ("c", CANVAS), ("g", GITHUB))
@@ -158,6 +161,7 @@ def test_one_student_of_a_download_has_the_same_name_as_in_the_class(tmp_path):
     assert found(tmp_path / "one.zip") == {"Zoë Müller": "zoe"}
 
 
+@pytest.mark.slow
 def test_two_students_of_one_name_are_told_apart_by_the_list_of_names(tmp_path):
     files = {f"Bo Li_{number}_assignsubmission_file/x.zip": zipped(work(number)) for number in ("3", "7")}
     folder = unpacked({**files, **MOODLE}, tmp_path / "class")
@@ -170,6 +174,7 @@ def test_two_students_of_one_name_are_told_apart_by_the_list_of_names(tmp_path):
         found(folder, {"bo li": "Robert"})
 
 
+@pytest.mark.slow
 def test_a_name_cannot_write_on_the_terminal(tmp_path):
     folder = unpacked({f"B\x1b[2J_{n}_assignsubmission_file/x.zip": zipped(work("b")) for n in (1, 2)}, tmp_path)
     with pytest.raises(UsageError) as caught:
@@ -177,6 +182,7 @@ def test_a_name_cannot_write_on_the_terminal(tmp_path):
     assert str(caught.value).isprintable()
 
 
+@pytest.mark.slow
 def test_names_hold_for_hand_ins_without_a_course_system_too(tmp_path):
     assert found(unpacked(PLAIN, tmp_path), {"zoe": "Zoë", "jane.zip": "Jane"}) == {
         "Zoë": "zoe",
@@ -201,6 +207,7 @@ def test_names_that_only_look_like_canvas_are_left_alone(names):
     assert owners_in(names) == {}
 
 
+@pytest.mark.slow
 def test_of_several_archives_the_one_with_the_work_is_graded(tmp_path):
     one, other = zipped(work("one")), zipped(work("other"))
     empty = zipped({"readme": b""})
@@ -237,12 +244,14 @@ def test_of_several_archives_the_one_with_the_work_is_graded(tmp_path):
     assert passed_over([str(folder)]) == []
 
 
+@pytest.mark.slow
 def test_what_a_mac_adds_to_a_class_is_nobodys(tmp_path):
     files = {**PLAIN, ".DS_Store": b"", **{f"._{name}": b"\0\5\x16\7" for name in PLAIN}}
     (tmp_path / "2a.zip").write_bytes(zipped({**below("2a", files), **below("__MACOSX/2a", files)}))
     assert set(found(tmp_path / "2a.zip")) == {"jane", "li", "zoe"}
 
 
+@pytest.mark.slow
 def test_a_class_may_be_larger_than_the_work_of_one(tmp_path, monkeypatch):
     monkeypatch.setattr(folders_and_archives, "MOST_MEMBERS", 5)
     monkeypatch.setattr(folders_and_archives, "MOST_ARCHIVE", 1000)
@@ -260,6 +269,7 @@ def test_what_is_nobodys_in_a_class_is_named(tmp_path):
     assert passed_over([str(unpacked(files, tmp_path / "class"))]) == [str(tmp_path / "class" / "marks.csv")]
 
 
+@pytest.mark.slow
 def test_a_repository_of_github_has_its_students_name_in_any_form(tmp_path):
     files = {"lab-2a-zoe.zip": zipped(below("lab-2a-zoe-main", work("zoe"))), **below("lab-2a-li", work("li"))}
     folder = unpacked(files, tmp_path / "lab-2a-submissions")
@@ -267,6 +277,7 @@ def test_a_repository_of_github_has_its_students_name_in_any_form(tmp_path):
     assert owners_in(["lab-2a-zoe.git"], "lab-2a-submissions")["lab-2a-zoe.git"].student == "zoe"
 
 
+@pytest.mark.slow
 def test_a_zip_made_on_windows_has_folders(tmp_path):
     (tmp_path / "ann.zip").write_bytes(
         zipped({name.replace("/", "\\"): content for name, content in work("ann").items()})
@@ -274,6 +285,7 @@ def test_a_zip_made_on_windows_has_folders(tmp_path):
     assert found(tmp_path / "ann.zip") == {"ann": "ann"}
 
 
+@pytest.mark.slow
 def test_a_python_file_in_capitals_is_not_lost_without_a_word(tmp_path):
     (tmp_path / "ann.zip").write_bytes(zipped({**work("ann"), "raft/LOG.PY": b""}))
     [ann] = take_all([str(tmp_path / "ann.zip")])
@@ -281,6 +293,7 @@ def test_a_python_file_in_capitals_is_not_lost_without_a_word(tmp_path):
     golden("\n".join(ann.result.notes))
 
 
+@pytest.mark.slow
 def test_a_git_bundle_is_refused_with_what_to_do(tmp_path):
     folder = unpacked({"ann.bundle": b"# v2 git bundle\n", **below("bob", work("bob"))}, tmp_path / "class")
     [ann, _] = take_all([str(folder)])

@@ -105,6 +105,7 @@ def test_a_list_says_the_same_however_it_was_saved(tmp_path, content):
     assert late(tmp_path / "late.csv", content) == {"jdoe": 1.5, "Zoë Müller": 2.0}
 
 
+@pytest.mark.slow
 def test_an_excel_workbook_is_read_too(tmp_path):
     book = openpyxl.Workbook()
     for line in (["Late"], [], ["name", "days_late"], ["jdoe", 1.5], ["Zoë Müller", 2], ["asmith", None]):
@@ -234,6 +235,7 @@ MOODLE, GRADESCOPE, GITHUB, CANVAS = (
 )
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("content", "names", "expected"),
     [
@@ -262,6 +264,7 @@ def test_the_list_of_a_course_system_is_read_as_it_is(tmp_path, content, names, 
     assert not [text for text in warnings_of(tmp_path / "list.csv", content, []) if "ignore" in text]
 
 
+@pytest.mark.slow
 def test_a_team_is_as_late_as_its_members_and_an_extension_counts_for_all(tmp_path):
     teams = ["Red_12_assignsubmission_file", "Blue_13_assignsubmission_file"]
     lines = ["Identifier,Full name,Status,Group,Last modified (submission)"]
@@ -286,6 +289,7 @@ def test_namesakes_are_told_apart_by_what_else_the_list_says(tmp_path):
     assert [each.result.days_late for each in found if isinstance(each.result, Submission)] == [1.0, 0.0]
 
 
+@pytest.mark.slow
 def test_a_day_of_moodles_that_has_begun_is_late(tmp_path):
     """It says 1 day from 24 hours on, and leaves out the minutes."""
     days = late(tmp_path / "list.csv", MOODLE, ["Li Wei_9_assignsubmission_file"])["Li Wei"]
@@ -326,6 +330,7 @@ AUTUMN = "due = 2026-10-31T20:00:00-04:00\n[late]\npercent_per_day = 10\n"
 NEW_YORK = 'timezone = "America/New_York"\n'
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "content",
     [

@@ -96,6 +96,7 @@ def test_a_merged_cell_is_in_each_row_and_a_hidden_sheet_is_not_read(tmp_path):
     assert [row.cells["value"] for row in rows_in(tmp_path / "a.xlsx", book)] == ["Red", "Red", ""]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("separator", ",;\t|: ")
 def test_no_separator_makes_a_formula(separator):
     texts = [
@@ -114,6 +115,7 @@ def test_an_upload_changes_only_formulas_and_reads_back_the_same(tmp_path):
     assert rows[0].cells["name"] == "=a;=1"
 
 
+@pytest.mark.slow
 def test_reading_a_workbook_costs_only_the_cells_that_are_read(tmp_path, monkeypatch):
     book = openpyxl.Workbook()
     book.active.append(["name", "days_late"])

@@ -16,6 +16,7 @@ nameless,,,,a,4,student
 """
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("folder", ["ds-27-lab-2a_submissions_2026_10_02_T_08_30_00", "ds-27-lab-2a-submissions"])
 def test_students_have_their_accounts_or_the_names_of_the_roster(tmp_path, folder):
     for account in ("ann-b", "li1", "li2", "nameless"):

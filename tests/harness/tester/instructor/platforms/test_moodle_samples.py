@@ -117,7 +117,7 @@ def term(tmp_path) -> Term:
     return Term(tmp_path)
 
 
-@pytest.mark.exhaustive(but=["single-second-round"])
+@pytest.mark.slow
 @pytest.mark.parametrize("second", ["single-second-round", "no-folders-other-zone"])
 def test_a_second_round_has_the_new_attempt_and_keeps_the_reopened_one(term, second):
     term.download("single")
@@ -131,7 +131,7 @@ def test_a_second_round_has_the_new_attempt_and_keeps_the_reopened_one(term, sec
     assert ("only the time zones differ" in term.printed) == (second == "no-folders-other-zone")
 
 
-@pytest.mark.exhaustive
+@pytest.mark.weekly
 @pytest.mark.parametrize("files", [["worksheet.csv"], ["worksheet.csv", "submissions.zip"]], ids=["old zip", "new zip"])
 def test_an_attempt_that_the_upload_has_reopened_keeps_its_points(term, files):
     term.download("until-pass")
@@ -142,21 +142,21 @@ def test_an_attempt_that_the_upload_has_reopened_keeps_its_points(term, files):
     assert earned(term.upload("--all-rows")) == THREE
 
 
-@pytest.mark.exhaustive
+@pytest.mark.weekly
 def test_a_reopened_attempt_that_was_never_graded_does_not_get_0(term):
     term.download("until-pass-after-upload")
     assert "bo2" not in term.grade_and_upload(code=1)
     assert "an earlier attempt was not graded" in term.printed
 
 
-@pytest.mark.exhaustive
+@pytest.mark.weekly
 def test_the_marking_workflow_is_left_alone(term):
     term.download("workflow")
     assert earned(term.grade_and_upload()) == THREE
     assert "set the marking workflow state to Released" in term.printed
 
 
-@pytest.mark.exhaustive
+@pytest.mark.weekly
 def test_the_default_group_counts_only_for_those_whom_the_instructor_names(term):
     term.download("groups")
     assert term.grade_and_upload(code=1) == {**GROUPS, "cid": 0, "fay": 0}
@@ -173,7 +173,7 @@ def test_the_default_group_counts_only_for_those_whom_the_instructor_names(term)
     assert "Moodle accepts no reports for Default group" in term.printed
 
 
-@pytest.mark.exhaustive
+@pytest.mark.weekly
 @pytest.mark.parametrize("download", ["anonymous", "russian-anonymous"])
 def test_anonymous_work_keeps_its_points_when_the_names_are_revealed(term, download):
     term.download("anonymous")
@@ -185,7 +185,7 @@ def test_anonymous_work_keeps_its_points_when_the_names_are_revealed(term, downl
     assert len(term.rows("grades/class.csv")) == 3
 
 
-@pytest.mark.exhaustive
+@pytest.mark.weekly
 def test_comments_are_uploaded_only_on_request_and_with_a_warning(term):
     term.download("single")
     term.grade_and_upload()
@@ -197,7 +197,7 @@ def test_comments_are_uploaded_only_on_request_and_with_a_warning(term):
     assert "erases that student's grade" in term.printed
 
 
-@pytest.mark.exhaustive
+@pytest.mark.weekly
 def test_both_commands_ask_for_english(term):
     term.download("single")
     term.grade_and_upload()

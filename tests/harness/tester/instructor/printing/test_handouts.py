@@ -77,6 +77,7 @@ def test_the_missing_extra_is_named_before_anything_is_written(tmp_path, monkeyp
     assert (code, "extra `docs`" in printed, (tmp_path / "out").exists()) == (2, True, False)
 
 
+@pytest.mark.slow
 def test_a_handout_that_quotes_the_solution_is_not_printed(course, pages, monkeypatch):
     quoting = b"```python\n" + (ROOT / "kvraft" / "clerk.py").read_bytes() + b"```\n"
     monkeypatch.setattr(command, "checked_tree", lambda *_: {**pages.tree, "docs/handouts/3a.md": quoting})
@@ -85,6 +86,7 @@ def test_a_handout_that_quotes_the_solution_is_not_printed(course, pages, monkey
     assert re.search(r"3a\.html:\d+ contains a line of the solution", printed)
 
 
+@pytest.mark.slow
 def test_every_link_of_the_website_and_of_the_booklet_leads_somewhere(pages):
     site = {name: Links(page) for name, page in pages.site([]).items()}
     site["booklet"] = Links(pages.booklet({file: 1.4 for file in pages.files if "/handouts/" in file}))
@@ -95,6 +97,7 @@ def test_every_link_of_the_website_and_of_the_booklet_leads_somewhere(pages):
             assert anchor in {"", *site[file or name].ids}, f"{name}: {target}"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("printed", [[], ["docs/handouts/0.md", "docs/handouts/2b.md"]], ids=["no PDF", "PDF"])
 def test_the_front_page_shows_eight_entries_and_links_to_each_file_once(pages, printed):
     site = pages.site(printed)
@@ -105,6 +108,7 @@ def test_the_front_page_shows_eight_entries_and_links_to_each_file_once(pages, p
     assert sorted(Links(front).targets) == sorted([*site, *(["0.pdf", "2b.pdf", "all.pdf"] if printed else [])])
 
 
+@pytest.mark.slow
 def test_a_handout_that_is_handed_out_alone_links_to_no_other_file(pages):
     page = pages.on_paper("docs/handouts/2b.md", 1.4)
     assert all(target.startswith(("https://", "data:")) for target in Links(page).targets)
@@ -120,7 +124,7 @@ def test_a_picture_in_html_is_embedded(pages, tag):
     assert [target.partition(",")[0] for target in Links(page).targets] == ["data:image/svg+xml;base64"]
 
 
-@pytest.mark.exhaustive
+@pytest.mark.weekly
 def test_a_file_is_on_the_website_while_a_page_links_to_it(course):
     page = Path("docs/handouts/2b-ours.md")
     page.write_text("<a class=x href='2b.pdf'>slides</a>")
@@ -143,7 +147,7 @@ def test_another_course_file_does_not_replace_the_handouts(course):
     assert (code, "belong to course.toml" in printed) == (2, True)
 
 
-@pytest.mark.exhaustive
+@pytest.mark.weekly
 def test_a_linked_page_does_not_replace_the_front_page(course):
     make_folder(Path(), {"docs/handouts/0-ours.md": b"[a](../index.md)", "docs/index.md": b""})
     code, printed = run_tester("handouts")
@@ -158,6 +162,7 @@ def test_on_paper_a_link_is_a_number_that_a_list_at_the_end_explains(pages):
     assert re.findall(r"<li>(.*?)</li>", page) == ["docs/handouts/storms.md", "https://example.org/?x&amp;y"]
 
 
+@pytest.mark.slow
 def test_the_website_needs_no_numbers_for_the_links_that_work(pages):
     page = with_page(pages, "[a](storms.md), [b](https://example.org), [c](../../raft/raft.py)").site([])["ours.html"]
     assert re.findall(r"(\w)(?:</a>)?<sup>(\d)</sup>", page) == [("c", "1")]
@@ -211,14 +216,14 @@ def weasyprint() -> ModuleType:
         pytest.skip(f"WeasyPrint does not find Pango: {error}")
 
 
-@pytest.mark.exhaustive
+@pytest.mark.weekly
 def test_the_printer_measures_where_the_text_ends(pages, weasyprint):
     short, long = (with_page(pages, "A line.\n\n" * count).on_paper(OWN_PAGE, 1.4) for count in (2, 25))
     printer = weasy_printer()
     assert printer(short).end < 0.3 < printer(long).end < 1
 
 
-@pytest.mark.exhaustive
+@pytest.mark.weekly
 def test_the_printer_notices_the_gap_before_a_report_that_moves_to_the_next_page(pages, weasyprint):
     report = "```text\n" + "a row\n" * 55 + "```\n"
     alone, moved = (with_page(pages, "A line.\n\n" * count + report).on_paper(OWN_PAGE, 1.4) for count in (0, 12))
@@ -226,7 +231,7 @@ def test_the_printer_notices_the_gap_before_a_report_that_moves_to_the_next_page
     assert printer(moved).end < 0.5 < printer(alone).end
 
 
-@pytest.mark.exhaustive
+@pytest.mark.weekly
 @pytest.mark.parametrize(("paper", "width"), [("a4", 595), ("letter", 612)])
 def test_a_handout_is_a_pdf_on_the_chosen_paper(pages, weasyprint, paper, width):
     page = Pages(pages.tree, "", paper).on_paper("docs/handouts/2a.md", 1.4)
@@ -235,6 +240,7 @@ def test_a_handout_is_a_pdf_on_the_chosen_paper(pages, weasyprint, paper, width)
     assert f"/MediaBox [0 0 {width}".encode() in content
 
 
+@pytest.mark.slow
 def test_no_word_gets_a_line_of_its_own_because_the_space_after_it_does_not_fit(pages, weasyprint):
     paragraphs = [f"{'word ' * 12}{'l' * count} If `code` and more words" for count in range(1, 70)]
     own = Pages({**pages.tree, OWN_PAGE: "\n\n".join(paragraphs).encode()}, "", "a4")

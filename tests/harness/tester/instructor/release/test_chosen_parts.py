@@ -137,7 +137,7 @@ def update_and_pull() -> str:
     return printed
 
 
-@pytest.mark.exhaustive
+@pytest.mark.weekly
 def test_a_term():
     rules = "due = 2090-10-01T23:59:00Z\ninstructor.given_raft = true"
     write_course("2A", "2B", more=rules)
@@ -175,7 +175,7 @@ def test_a_term():
     assert re.search(r"lab\W+0\W", untouched), "a Raft in given/ earns no points"
 
 
-@pytest.mark.exhaustive
+@pytest.mark.weekly
 def test_a_student_without_git_gets_updates_from_a_folder_or_a_wheel():
     write_course("2A")
     instructor("release")

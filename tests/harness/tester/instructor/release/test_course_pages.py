@@ -16,6 +16,8 @@ from tests.harness.conftest import ROOT
 from tests.harness.own_pytest import run_tester
 from tests.harness.tester.course.handed_in import make_folder
 
+pytestmark = pytest.mark.slow
+
 HANDED_OUT = {
     "docs/handouts/2a.md": "\ufeff# Our élections\r\n\r\nSee [this](gone.md).\r\n".encode(),
     "docs/handouts/2b-ours.md": b"# Our test\n\n![a picture](2b-ours.png)\n",

@@ -16,6 +16,8 @@ from tests.harness.conftest import ROOT
 from tests.harness.tester.course.handed_in import make_folder
 from tests.harness.tester.instructor.release.a_tree import copy_bytecode
 
+pytestmark = pytest.mark.slow
+
 COURSE = 'parts = ["2A", "2B"]\nruns = 1\n[instructor]\nlab = "lab"\nresults = "grades"\nsubmissions = "{part}"\n'
 TESTS = "tests/labs/test_2a_election.py"
 

@@ -53,6 +53,7 @@ def announced() -> str:
     return printed.getvalue()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("rules", "lists", "end"),
     [
@@ -79,6 +80,7 @@ def test_the_raft_waits_for_the_last_deadline_of_any_student(set_time, rules, li
     assert is_raft_due(COURSE)
 
 
+@pytest.mark.slow
 def test_an_extension_still_counts_after_its_file_is_deleted(set_time):
     COURSE.write_text(RULES)
     Path("grades").mkdir()
@@ -88,6 +90,7 @@ def test_an_extension_still_counts_after_its_file_is_deleted(set_time):
     assert "until 2030-10-15 12:00" in announced()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("files", "expected"),
     [
@@ -126,7 +129,7 @@ def test_the_instructor_is_told_whether_late_work_still_earns_points(set_time, l
     assert expected in announced()
 
 
-@pytest.mark.exhaustive
+@pytest.mark.weekly
 def test_a_whole_lab_keeps_the_raft_unless_its_course_takes_it_back(set_time):
     COURSE.write_text(RULES)
     set_time("12 12:00")

@@ -75,7 +75,7 @@ def test_a_comment_without_an_end_is_an_error():
         cleaned("a <!-- x\n\nb")
 
 
-@pytest.mark.exhaustive
+@pytest.mark.weekly
 def test_copies_of_our_handouts_look_the_same_without_comments():
     def rendered(text: str) -> str:
         return re.sub(r"<!--.*?-->|\s", "", MarkdownIt().enable("table").render(text), flags=re.DOTALL)

@@ -144,7 +144,7 @@ def test_no_private_text_reaches_students_or_git(course, monkeypatch):
     assert [path for path in taken if path.startswith(("secret", "grades/", "autograder", "7A/upload"))] == []
 
 
-@pytest.mark.exhaustive
+@pytest.mark.weekly
 def test_a_small_lab_has_no_private_text_no_later_part_and_no_raft_before_its_time(course):
     later_part = {
         "docs/handouts/7b.md": b"# HUSH\n\n[slides](../slides.txt)",
@@ -183,14 +183,14 @@ def test_a_small_lab_has_no_private_text_no_later_part_and_no_raft_before_its_ti
     assert {Path(file).parent for file in leaking_files} == {Path("lab/given/raft")}
 
 
-@pytest.mark.exhaustive
+@pytest.mark.weekly
 @pytest.mark.skipif(not shutil.which("pdftotext"), reason="there is no pdftotext here: apt-get install poppler-utils")
 def test_no_private_text_is_in_the_real_pdf_files(course):
     succeed("handouts")
     check_only_public("handouts/*.pdf")
 
 
-@pytest.mark.exhaustive
+@pytest.mark.weekly
 def test_the_wheel_of_an_edited_lab_is_cleaned_and_checked(course):
     succeed("release")
     make_folder(Path("lab"), {path: HANDED_OUT[path].encode() for path in ("course.toml", "docs/grading.md")})
@@ -226,7 +226,7 @@ def test_answers_and_solutions_are_recognised_in_any_wrapping(tmp_path):
     check_own_files(load_manifest(ROOT), rules, files | questions)
 
 
-@pytest.mark.exhaustive
+@pytest.mark.weekly
 def test_an_instructor_can_publish_answers_and_solutions(course):
     files = {"docs/handouts/2a-answers.md": ANSWERS + b"\n````\n" + RAFT + b"````\n", "echo/consensus.py": RAFT}
     make_folder(Path(), files | {"course.toml": f"{RULES}instructor.publish = {[*files]}".encode()})
@@ -271,7 +271,7 @@ def test_an_update_names_what_was_left_in_the_lab(course):
     assert Path("lab/raft/raft.py").read_bytes() == left["raft/raft.py"]
 
 
-@pytest.mark.exhaustive
+@pytest.mark.weekly
 @pytest.mark.parametrize(
     ("first", "again", "file"),
     [
@@ -286,7 +286,7 @@ def test_each_command_looks_at_the_folder_that_students_get(course, first, again
     assert "private text: more.txt contains an answer" in succeed(again)
 
 
-@pytest.mark.exhaustive
+@pytest.mark.weekly
 def test_the_wheel_of_a_lab_with_an_unknown_solution_gets_a_warning(course):
     succeed("release")
     Path("lab/raft/raft.py").write_text("class Raft:\n    pass\n")
@@ -330,6 +330,7 @@ def test_a_page_that_stays_back_for_its_spelling_is_named_with_the_right_one(cou
     assert not Path("lab/docs/handouts/2B-notes.md").exists()
 
 
+@pytest.mark.slow
 def test_the_secret_is_recognised_in_an_archive(course):
     files = {"docs/all.zip": zipped({"a": Path("secret").read_bytes()})}
     with pytest.raises(UsageError, match="contain your secret"):

@@ -79,7 +79,7 @@ def test_damaged_settings_are_named(tmp_path):
         marks_of(make_course(tmp_path, "@pytest.mark.lengthy", {"pytest.ini": "markers"}))
 
 
-@pytest.mark.exhaustive
+@pytest.mark.weekly
 def test_a_release_stops_until_the_mark_is_registered_and_then_students_can_select_it(tmp_path, capsys):
     course, lab = make_course(tmp_path / "course", "@pytest.mark.lengthy"), tmp_path / "lab"
     with pytest.raises(UsageError, match="unknown mark lengthy"):

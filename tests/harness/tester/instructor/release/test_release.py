@@ -78,10 +78,12 @@ def change(file: Path, before: str, after: str) -> None:
 # ------------------------------------------------------------------ release.toml decides
 
 
+@pytest.mark.slow
 def test_the_copy_is_a_project_like_this_one(project, manifest):
     assert load_manifest(project).files == manifest.files
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "file",
     ["notes.md", "tester/new_room/module.py", "labrpc/data.bin", "docs/secrets.md", "raft/helper.py", "tests/hard.py"],
@@ -93,6 +95,7 @@ def test_a_file_that_nobody_decided_on_stops_the_release(project, file):
         load_manifest(project)
 
 
+@pytest.mark.slow
 def test_what_is_no_part_of_the_project_is_to_be_moved_not_given(project):
     (project / "course.toml").write_text("")
     (project / "secret").write_text("of the grading")
@@ -102,6 +105,7 @@ def test_what_is_no_part_of_the_project_is_to_be_moved_not_given(project):
     assert "secret" not in load_manifest(project).files
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("file", ["raft/rules.py", "docs/index.md", "README.md"])
 def test_a_file_that_is_gone_stops_the_release(project, file):
     (project / file).unlink()
@@ -109,6 +113,7 @@ def test_a_file_that_is_gone_stops_the_release(project, file):
         load_manifest(project)
 
 
+@pytest.mark.slow
 def test_a_released_file_must_not_be_a_link(project):
     def link(file: str) -> None:
         (project / file).unlink()
@@ -127,6 +132,7 @@ def leave(project: Path, *files: str) -> None:
         (project / file).write_text("")
 
 
+@pytest.mark.slow
 def test_what_editors_systems_and_tools_leave_is_no_part_of_the_project(project, manifest):
     leave(
         project,
@@ -158,12 +164,14 @@ def test_what_editors_systems_and_tools_leave_is_no_part_of_the_project(project,
     assert load_manifest(project).files == manifest.files
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("mark", ["pyvenv.cfg", "CACHEDIR.TAG"])
 def test_environments_and_caches_of_any_name_are_no_part_of_the_project(project, manifest, mark):
     leave(project, "tests/labs/mine/lib/x.py", f"tests/labs/mine/{mark}")
     assert load_manifest(project).files == manifest.files
 
 
+@pytest.mark.slow
 def test_what_git_ignores_on_this_machine_is_no_part_of_the_project(project, manifest):
     leave(project, "scratch/a/b.py", "docs/todo.txt")
     with pytest.raises(UsageError, match=r"does not say whether students get docs/todo\.txt, scratch/a/b\.py"):
@@ -174,7 +182,7 @@ def test_what_git_ignores_on_this_machine_is_no_part_of_the_project(project, man
     assert load_manifest(project).files == manifest.files
 
 
-@pytest.mark.exhaustive(but=["0"])
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("before", "after", "complaint"),
     [
@@ -205,6 +213,7 @@ def test_a_release_toml_that_does_not_fit_is_an_error(project, before, after, co
         check_tree(changed := load_manifest(project), make_tree(changed))
 
 
+@pytest.mark.slow
 def test_a_release_toml_from_the_time_of_setup_py_gives_the_same_tree(project, made):
     change(project / FILE, "\n[files]", '\npackaged = ["tests/mutants/**"]\nnot_packaged = ["tester/x.py"]\n[files]')
     change(project / FILE, '"LICENSE",', '"LICENSE", "setup.py",')
@@ -213,6 +222,7 @@ def test_a_release_toml_from_the_time_of_setup_py_gives_the_same_tree(project, m
     assert make_tree(load_manifest(project)) == made
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("file", "before", "after", "complaint"),
     [
@@ -233,10 +243,12 @@ def test_a_reference_that_has_moved_on_stops_the_release(project, file, before, 
 # ------------------------------------------------------------------ nothing of the solution
 
 
+@pytest.mark.slow
 def test_the_tree_is_what_it_must_be(manifest, tree):
     check_tree(manifest, tree)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("file", "line"),
     [
@@ -262,12 +274,14 @@ def test_a_line_of_the_solution_anywhere_is_found(secret, made, file, line):
 SKELETONS = ["raft/raft.py", "kvraft/rsm.py", "kvraft/clerk.py", "kvraft/lock.py", "kvraft/server.py"]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("file", SKELETONS)
 def test_the_reference_in_place_of_a_skeleton_is_found(secret, file):
     found = leaks(secret, {file: (ROOT / file).read_bytes()})
     assert any(f"contains a line of the solution (from {file}" in each for each in found)
 
 
+@pytest.mark.slow
 def test_one_body_that_is_not_cut_is_found(secret, made):
     """Each function that is cut, with the reference's body back in its place."""
     tried = 0
@@ -287,6 +301,7 @@ def test_one_body_that_is_not_cut_is_found(secret, made):
     assert tried >= 9
 
 
+@pytest.mark.slow
 def test_other_solutions_that_are_left_out_are_secret_too(project):
     other = project / "tests" / "harness" / "data" / "other" / "raft" / "raft.py"
     other.parent.mkdir(parents=True)
@@ -297,6 +312,7 @@ def test_other_solutions_that_are_left_out_are_secret_too(project):
     assert found.startswith("README.md:1 contains a line of the solution (from tests/harness/data/other/raft/raft.py")
 
 
+@pytest.mark.slow
 def test_a_stranger_and_what_is_lacking_are_found(manifest, tree):
     tree["raft/log.py"] = b""
     del tree["kvraft/rpc.py"]
@@ -310,6 +326,7 @@ def test_a_stranger_and_what_is_lacking_are_found(manifest, tree):
         assert each in str(caught.value)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "text",
     [
@@ -334,6 +351,7 @@ def test_what_students_do_not_have_is_not_named(manifest, text):
     )
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("root", "count"), [("/lab", 0), ("/data", 0), ("/home/an", 0), ("/home/ann", 1)])
 def test_only_the_whole_path_of_a_private_checkout_is_a_mention(manifest, root, count):
     tree = {"labrpc/wire/codec.py": b"# tests/labs, /data/log, file:///home/ann/notes\n"}
@@ -357,6 +375,7 @@ def test_an_import_of_what_is_lacking_is_found_however_it_is_written(source):
     assert missing_modules(tree) == ["tester/a.py:1 imports tester.gone, which is not in the lab"]
 
 
+@pytest.mark.slow
 def test_nothing_that_a_mutant_changes_is_in_the_tree(tree):
     """The mutants' texts are places where the solution is decided: an account of it that no skeleton has made."""
     texts = {name: content.decode() for name, content in tree.items()}
@@ -371,6 +390,7 @@ def test_nothing_that_a_mutant_changes_is_in_the_tree(tree):
 # ------------------------------------------------------------------ what is made
 
 
+@pytest.mark.slow
 def test_no_link_leads_to_what_students_do_not_have(tree):
     pages = {file: content.decode() for file, content in tree.items() if file.endswith(".md")}
     assert [file for file, text in pages.items() if without_dead_links(file, text, tree) != text] == []
@@ -383,6 +403,7 @@ def test_only_links_that_are_dead_become_text():
     )
 
 
+@pytest.mark.slow
 def test_dependencies_are_ours_and_pinned_as_ours(tree):
     made, ours = tomllib.loads(tree["pyproject.toml"].decode()), tomllib.loads((ROOT / "pyproject.toml").read_text())
     assert made["project"]["dependencies"] == ours["project"]["dependencies"]
@@ -400,6 +421,7 @@ def test_dependencies_are_ours_and_pinned_as_ours(tree):
     assert not {"hypothesis", "mypy", "ruff", "playwright"} & names
 
 
+@pytest.mark.slow
 def test_a_lab_does_not_say_that_it_contains_the_solutions(tree):
     made, ours = tomllib.loads(tree["pyproject.toml"].decode()), tomllib.loads((ROOT / "pyproject.toml").read_text())
     assert ["solutions" in str(settings["project"]) for settings in (ours, made)] == [True, False]
@@ -462,7 +484,7 @@ def test_the_command_says_what_it_made_and_what_to_do_next(tmp_path, manifest):
     assert marker["files"].keys() == {path.relative_to(tmp_path / "lab").as_posix() for path in files} - {MARKER}
 
 
-@pytest.mark.exhaustive
+@pytest.mark.weekly
 def test_students_have_the_rules_of_their_course(tmp_path):
     course = tmp_path / "mine.toml"
     course.write_text('policy = "fractoin"\n')
@@ -501,6 +523,7 @@ def test_the_project_itself_is_no_place_for_a_release(place):
     )
 
 
+@pytest.mark.slow
 def test_force_replaces_a_release_but_not_what_was_added_or_changed(tmp_path, ready_made):
     out = tmp_path / "lab"
     assert command_line(out).exit_code == 0
@@ -522,6 +545,7 @@ def test_force_replaces_a_release_but_not_what_was_added_or_changed(tmp_path, re
     assert (out / "raft" / "raft.py").read_text() == "a student's own"
 
 
+@pytest.mark.slow
 def test_a_full_disk_leaves_the_earlier_release(tmp_path, monkeypatch, ready_made):
     out = tmp_path / "lab"
     assert command_line(out).exit_code == 0
@@ -537,6 +561,7 @@ def test_a_full_disk_leaves_the_earlier_release(tmp_path, monkeypatch, ready_mad
     assert command_line(out, "--force").exit_code == 0
 
 
+@pytest.mark.slow
 def test_files_of_an_older_release_go(tmp_path, ready_made):
     out = tmp_path / "lab"
     assert command_line(out).exit_code == 0
@@ -572,6 +597,7 @@ def git(tmp_path, monkeypatch) -> Callable[..., str]:
     return run
 
 
+@pytest.mark.slow
 def test_git_has_the_release_as_its_first_commit_and_the_next_as_another(tmp_path, git, ready_made):
     out = tmp_path / "lab"
     assert "committed as" in command_line(out, "--git").output
@@ -585,6 +611,7 @@ def test_git_has_the_release_as_its_first_commit_and_the_next_as_another(tmp_pat
     assert len(git("log", "--format=%s").splitlines()) == 3
 
 
+@pytest.mark.slow
 def test_of_what_lies_in_a_release_the_next_commits_only_its_own(tmp_path, git, ready_made):
     out = tmp_path / "lab"
     assert "committed as" in command_line(out, "--git").output
@@ -602,6 +629,7 @@ def test_of_what_lies_in_a_release_the_next_commits_only_its_own(tmp_path, git, 
     assert git("status", "--porcelain").splitlines() == ["?? kvraft/store.py", "?? raft/log.py"]
 
 
+@pytest.mark.slow
 def test_a_tree_that_fails_its_checks_is_not_written(tmp_path, monkeypatch):
     def leaking(manifest, course, **_):
         return {**make_tree(manifest, course), "raft/raft.py": (ROOT / "raft" / "raft.py").read_bytes()}

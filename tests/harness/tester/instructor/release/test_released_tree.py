@@ -28,6 +28,8 @@ from tests.harness.solutions import attempt
 from tests.harness.tester.instructor.release.a_tree import copy_bytecode, students_tree
 from tests.harness.verdicts import assert_breaks
 
+pytestmark = pytest.mark.slow
+
 # Leader election and nothing more: no log, nothing saved. Each body takes the place of a `raise` in the skeleton.
 ELECTION = {
     "__init__": """
@@ -250,7 +252,7 @@ def test_the_command_has_the_students_commands_only(lab, helps):
     assert set(helps) == set(listed)
 
 
-@pytest.mark.exhaustive
+@pytest.mark.weekly
 def test_every_graded_test_fails_with_the_sentence_that_helps(lab):
     found = results(lab, "--seed", "1")
     assert len(found) == sum(file.read_text().count("\ndef test_") for file in (ROOT / "tests" / "labs").glob("*.py"))
@@ -265,7 +267,7 @@ def test_every_graded_test_fails_with_the_sentence_that_helps(lab):
     assert {"2A", "2B", "3A", "4A"} <= parts
 
 
-@pytest.mark.exhaustive
+@pytest.mark.weekly
 @pytest.mark.parametrize("world", [("--servers", "processes"), ("--clock", "real")], ids=["processes", "real clock"])
 def test_the_sentence_is_the_same_in_other_worlds(lab, world):
     found = results(lab, "-k", "test_initial_election or test_lock_one_client", "--seed", "1", *world)
@@ -295,7 +297,7 @@ def with_election(lab: Path, bodies: dict[str, str] = ELECTION) -> Path:
     return lab
 
 
-@pytest.mark.exhaustive
+@pytest.mark.weekly
 def test_who_has_written_only_request_vote_can_check_it_in_dialogues(own):
     command = "-m", "tester", "dialogues", "--seed", "1", "--runs", "20"
     assert "implement request_vote() first" in run(own, *command, check=False)
@@ -340,7 +342,7 @@ def test_a_corrected_release_updates_the_tree_of_who_has_written_2a(lab, own):
     assert (own / "raft" / "raft.py").read_text() == written
 
 
-@pytest.mark.exhaustive
+@pytest.mark.weekly
 def test_2a_alone_passes_300_virtual_seeds_of_what_it_runs_on_the_real_clock(own):
     """A run on the real clock cannot be replayed, so a rare bug in this Raft would look like a slow machine there."""
     with_election(own)
@@ -348,7 +350,7 @@ def test_2a_alone_passes_300_virtual_seeds_of_what_it_runs_on_the_real_clock(own
     assert {seed: error for seed, error in failures.items() if error} == {}
 
 
-@pytest.mark.exhaustive
+@pytest.mark.weekly
 @pytest.mark.parametrize("servers", ["threads", "processes"])
 def test_2a_alone_passes_on_the_real_clock_too(own, servers):
     with_election(own)
@@ -356,7 +358,7 @@ def test_2a_alone_passes_on_the_real_clock_too(own, servers):
     assert found == {"test_initial_election": ("", "")}
 
 
-@pytest.mark.exhaustive
+@pytest.mark.weekly
 def test_with_the_reference_back_in_its_place_tests_pass(own):
     for package in ("raft", "kvraft"):
         shutil.rmtree(own / package)
@@ -379,7 +381,7 @@ def test_with_the_reference_back_in_its_place_tests_pass(own):
 # ------------------------------------------------------------------ installing
 
 
-@pytest.mark.exhaustive
+@pytest.mark.weekly
 def test_it_installs_into_a_fresh_environment(own, tmp_path):
     """Offline: the packages that it needs are this environment's."""
     subprocess.run([sys.executable, "-m", "venv", "--without-pip", str(tmp_path / "venv")], check=True)
@@ -445,7 +447,7 @@ def test_no_page_tells_of_commands_that_students_do_not_have(lab, helps):
         assert told <= known, f"{page.relative_to(lab)}: {told - known}"
 
 
-@pytest.mark.exhaustive
+@pytest.mark.weekly
 def test_a_check_goes_by_the_rules_of_the_course(own):
     (own / "course.toml").write_text('parts = ["2A"]\nruns = 1\n[test.test_re_election]\npoints = 70\n')
     points = 70 + sum(test.points for test in graded_tests("2A") if test.name != "test_re_election")

@@ -170,7 +170,7 @@ def course(tmp_path_factory) -> Path:
     return folder
 
 
-@pytest.mark.exhaustive
+@pytest.mark.weekly
 def test_a_student_starts_from_the_wheel_and_is_told_of_secret_tests(course, tmp_path):
     [wheel] = (course / "dist").iterdir()
     with zipfile.ZipFile(wheel) as archive:
@@ -194,7 +194,7 @@ def test_a_student_starts_from_the_wheel_and_is_told_of_secret_tests(course, tmp
     assert "1 secret test counts too, for 8 more points" in checked
 
 
-@pytest.mark.exhaustive
+@pytest.mark.weekly
 def test_an_earlier_release_is_packed_as_it_is_unless_it_now_has_secrets(course, tmp_path):
     lab = shutil.copytree(course / "lab", tmp_path / "lab")
     (lab / "notes.txt").write_text("not of the release")
@@ -225,6 +225,7 @@ def test_an_earlier_release_is_packed_as_it_is_unless_it_now_has_secrets(course,
     assert not (tmp_path / "dist").exists()
 
 
+@pytest.mark.slow
 def test_a_secret_test_is_graded_and_its_report_has_neither_source_nor_replay(course, tmp_path):
     shutil.copytree(course / "quorum", tmp_path / "in" / "ann" / "quorum")
     options = "--parts 7A --runs 1 -n 1 --hidden-seed 0123456789abcdef --allow-unsandboxed --out grades"

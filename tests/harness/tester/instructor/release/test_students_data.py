@@ -108,6 +108,7 @@ def test_a_string_that_happens_to_name_the_courses_secret_does_not_release_it():
     assert (data.given, ["secret"] in data.withheld.values()) == ({}, True)
 
 
+@pytest.mark.slow
 def test_a_lab_gets_its_data_keeps_it_in_an_update_and_is_compared_with_the_course(tmp_path):
     add_tests('HERE / "a.txt"', 'HERE / "b.txt"')
     lab = tmp_path / "lab"
@@ -125,6 +126,7 @@ def test_a_lab_gets_its_data_keeps_it_in_an_update_and_is_compared_with_the_cour
     assert (drift(lab, RULES, ["7A"]), edited_files(lab)) == ([], [])
 
 
+@pytest.mark.slow
 def test_the_autograder_has_the_data_of_all_tests_but_no_solution(tmp_path):
     make_folder(tmp_path, {"data/c.txt": b"1"})
     add_tests('load(1), Path("tests/labs/a.txt").stat()', '(HERE.parents[1] / "data/c.txt").stat(), HERE / "echo"')

@@ -18,6 +18,8 @@ from tests.harness.own_pytest import run_tester
 from tests.harness.tester.course.handed_in import make_folder
 from tests.harness.tester.instructor.echo_course import echo_course
 
+pytestmark = pytest.mark.slow
+
 HEAD = """\
 import sys
 import pytest
@@ -73,7 +75,6 @@ def test_a_secret_test_that_does_not_pass_is_named_with_its_error(statement, exp
     assert "1 of 2" in printed
 
 
-@pytest.mark.slow
 def test_a_test_that_never_ends_is_stopped(monkeypatch):
     monkeypatch.setattr(trial_runs, "_WALL_S", 0.5)
     add_test("while True: cluster.sleep(1)")
@@ -95,7 +96,6 @@ def test_a_part_of_the_course_runs_on_its_package_if_there_is_one():
     assert (code, "test_7A_answers was not run, because there is no solution" in printed) == (0, True)
 
 
-@pytest.mark.slow
 def test_what_a_test_prints_stays_out_of_an_archive_on_the_standard_output():
     add_test("print('printed later')")
     test_file = Path("tests/labs/test_2b_ours.py")
@@ -106,7 +106,6 @@ def test_what_a_test_prints_stays_out_of_an_archive_on_the_standard_output():
     assert b"printed later\n" not in done.stdout
 
 
-@pytest.mark.slow
 def test_each_command_warns_and_still_does_its_work():
     add_test("cluster.current_leader()")
     for line in ("release", "update lab --course course.toml", "gradescope"):

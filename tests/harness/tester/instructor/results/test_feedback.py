@@ -24,6 +24,8 @@ from tester.instructor.term.migrate import open_store
 from tests.harness.tester.instructor.results.test_gradebook import CANVAS, COURSE, graded, read
 from tests.harness.verdicts import golden
 
+pytestmark = pytest.mark.slow
+
 
 def prepared(folder: Path, book: str, files: Mapping[str, str]) -> Path:
     (folder / "book.csv").write_text(book)

@@ -59,6 +59,7 @@ def read(path: Path) -> list[list[str]]:
         return list(csv.reader(file))
 
 
+@pytest.mark.slow
 def test_moodles_worksheet_gets_the_points_and_only_the_columns_that_it_needs(tmp_path):
     (tmp_path / "sheet.csv").write_bytes(MOODLE)
     files = {"Zoë Müller": "Zoë Müller_7_assignsubmission_file", "Jane Doe": "Jane Doe_8_assignsubmission_file"}
@@ -89,6 +90,7 @@ def test_canvas_gets_one_assignment_and_only_students_with_points(tmp_path, form
     ]
 
 
+@pytest.mark.slow
 def test_a_namesake_who_handed_in_nothing_gets_no_points(tmp_path):
     lines = ["Identifier,Full name,Grade,Maximum grade,Last modified (grade)"]
     lines += [f"Participant {number},Bo Li,,30,-" for number in (7, 8)]
@@ -140,6 +142,7 @@ def test_a_mistake_of_the_user_is_told(tmp_path, options, expected):
         fill(tmp_path / "book.csv", **arguments)
 
 
+@pytest.mark.slow
 def test_points_are_scaled_on_request(tmp_path):
     (tmp_path / "book.csv").write_text(CANVAS)
     grades = graded(tmp_path / "g", {"Jane Doe": ""})
@@ -169,12 +172,14 @@ def in_canvas(*lines: str) -> str:
     return "\n".join(["Student,ID,SIS User ID,Section,Lab 2A (7)", *lines])
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", ["Li, Wei", "Li, William"], ids=["namesakes", "renamed"])
 def test_canvas_points_follow_the_id(tmp_path, name):
     book = in_canvas('"Li, Wei",105,s5,A,', f'"{name}",104,s4,A,')
     assert filled(tmp_path, book, {"liwei": "liwei_104_9_x.zip"})[0] == {"104": "20"}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "teams",
     [
@@ -200,6 +205,7 @@ def test_every_member_of_a_canvas_team_gets_its_points(tmp_path, teams):
         filled(tmp_path, book, files, "student id,team\ns2,Team Red")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("column", "folders", "expected"),
     [
@@ -217,11 +223,13 @@ def test_a_moodle_teams_number_is_not_taken_for_a_participants(tmp_path, column,
     assert filled(tmp_path, "\n".join(lines), files)[0] == expected
 
 
+@pytest.mark.slow
 def test_a_moodle_worksheet_without_names_is_matched_by_number(tmp_path):
     book = "Grade,Identifier,Last modified (grade)\n,Participant 7,-\n,Participant 8,-"
     assert filled(tmp_path, book, {"Bo Li": "Bo Li_8_assignsubmission_file"})[0] == {"Participant 8": "20"}
 
 
+@pytest.mark.slow
 def test_the_members_of_a_gradescope_team_are_found_by_their_ids(tmp_path):
     with Store(tmp_path / "g") as store:
         store.set_fact(
@@ -243,6 +251,7 @@ def test_what_is_in_a_cell_is_kept_or_named(tmp_path):
     assert "cannot be changed" in filled(tmp_path, locked, {"ann": ""})[1].left_out[0]
 
 
+@pytest.mark.slow
 def test_a_file_in_the_place_of_the_upload_is_kept(tmp_path):
     _, found = filled(tmp_path, CANVAS, {"Jane Doe": ""})
     assert found.write(tmp_path / "book.csv") == tmp_path / "book-before.csv"
@@ -250,12 +259,14 @@ def test_a_file_in_the_place_of_the_upload_is_kept(tmp_path):
     assert found.write(tmp_path / "book.csv") is None
 
 
+@pytest.mark.slow
 def test_the_backup_of_a_private_file_is_private(tmp_path):
     _, found = filled(tmp_path, CANVAS, {"Jane Doe": ""})
     (tmp_path / "book.csv").chmod(0o600)
     assert found.write(tmp_path / "book.csv").stat().st_mode & 0o777 == 0o600
 
 
+@pytest.mark.slow
 def test_a_result_that_was_changed_by_hand_is_named_and_kept(tmp_path):
     grades, kept = graded(tmp_path / "g", {"Jane Doe": ""}), {}
     filled(tmp_path, CANVAS, {"Jane Doe": ""})  # the first gradebook adds its students to the pages
@@ -269,6 +280,7 @@ def test_a_result_that_was_changed_by_hand_is_named_and_kept(tmp_path):
     assert kept == {"class.csv": "first", "class-2.csv": "second"}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("options", "code"), [([], 0), (["--missing-as-zero"], 1)])
 def test_a_part_of_a_class_can_be_uploaded_and_the_others_get_no_grade(tmp_path, monkeypatch, options, code):
     monkeypatch.chdir(tmp_path)

@@ -80,6 +80,7 @@ def values(cells: str, path: str = "class.xlsx") -> list[object]:
     return [cell.value for row in openpyxl.load_workbook(path, data_only=True).active[cells] for cell in row]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("out", ["class.xlsx", "copy.XLSX"])
 def test_a_workbook_differs_only_in_the_cells_of_the_points(out):
     book, chart = class_book(), BarChart()
@@ -100,6 +101,7 @@ def test_a_workbook_differs_only_in_the_cells_of_the_points(out):
     assert after == before
 
 
+@pytest.mark.slow
 def test_filling_a_workbook_again_changes_nothing_even_if_its_format_rounds_the_points():
     book = class_book()
     book.active["C2"].number_format = book.active.column_dimensions["C"].number_format = "0"
@@ -114,6 +116,7 @@ def test_filling_a_workbook_again_changes_nothing_even_if_its_format_rounds_the_
     assert [(cell.value, cell.number_format) for cell in cells] == [(26.67, "0"), (36, "0")]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("old", "new"),
     [
@@ -132,6 +135,7 @@ def test_the_xml_of_other_programs_is_filled(old, new):
     assert values("A2:C3") == ["ann", 12.46, 20, "bob", 7.5, 27]
 
 
+@pytest.mark.slow
 def test_a_cell_without_a_position_is_replaced_and_not_written_twice():
     book = class_book()
     book.active["C2"] = 4711
@@ -145,6 +149,7 @@ def test_a_cell_without_a_position_is_replaced_and_not_written_twice():
     assert b"4711" not in files_in("class.xlsx")[SHEET]
 
 
+@pytest.mark.slow
 def test_the_points_go_into_the_sheet_and_the_column_that_were_read():
     book = openpyxl.Workbook()
     book.active.sheet_state = "hidden"
@@ -157,6 +162,7 @@ def test_the_points_go_into_the_sheet_and_the_column_that_were_read():
     assert values("B4:B6") == [27, None, 20]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("formula", "is_kept"),
     [
@@ -186,6 +192,7 @@ def test_a_formula_keeps_its_result_only_if_the_points_cannot_change_it(formula,
     assert openpyxl.load_workbook("class.xlsx").active["F1"].value == formula
 
 
+@pytest.mark.slow
 def test_a_formula_that_was_filled_down_depends_on_its_own_row():
     book = class_book()
     book.active["D1"], book.active["D2"] = "=C1", "=C2"
@@ -198,6 +205,7 @@ def test_a_formula_that_was_filled_down_depends_on_its_own_row():
     assert b'fullCalcOnLoad="1"' in files_in("class.xlsx")["xl/workbook.xml"]
 
 
+@pytest.mark.slow
 def test_no_cell_of_an_array_formula_is_read_with_its_outdated_result():
     book = class_book()
     book.active["D2"], book.active["D3"] = ArrayFormula("D2:D3", "=B2:B3+C2:C3"), 7.5
@@ -207,6 +215,7 @@ def test_no_cell_of_an_array_formula_is_read_with_its_outdated_result():
     assert [line[3] for line in read(Path("values.csv"))[1:]] == ["#UNCALCULATED!"] * 2
 
 
+@pytest.mark.slow
 def test_a_workbook_with_names_from_formulas_can_be_filled_twice():
     book = class_book()
     book.active["A2"], book.active["E2"] = "='Ann''s roster'!A1", "=SUM(B2:D2)"
@@ -216,6 +225,7 @@ def test_a_workbook_with_names_from_formulas_can_be_filled_twice():
     assert values("A2:E2") == ["ann", 12.46, 20, 40, None]
 
 
+@pytest.mark.slow
 def test_merged_cells_get_points_that_their_rows_share():
     book = class_book()
     for name in ("cid", "dee"):
@@ -226,6 +236,7 @@ def test_merged_cells_get_points_that_their_rows_share():
     assert values("C2:C5") == [20, 27, 0, None]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("obstacle", ["formula", "array", "merged", "signature"])
 def test_a_workbook_that_would_lose_something_is_left_alone(obstacle):
     book = class_book()
@@ -248,6 +259,7 @@ def test_a_workbook_that_would_lose_something_is_left_alone(obstacle):
     assert read(Path("class-points-2.csv"))[1:] == [["ann", "12.46", "20", ""], ["bob", "7.5", "27", ""]]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("wrong", ["name,2A,exam\nann,20,1\nbob,27,3\n", "name,2A,exam\nann,20,1\nbob,,2\n"])
 def test_a_wrong_edit_is_noticed_before_it_is_saved(monkeypatch, wrong):
     Path("list.csv").write_text(text := "name,2A,exam\nann,,1\nbob,,2\n")
@@ -256,6 +268,7 @@ def test_a_wrong_edit_is_noticed_before_it_is_saved(monkeypatch, wrong):
     assert Path("list.csv").read_text() == text
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("gradebook", "out"),
     [
@@ -285,6 +298,7 @@ def test_no_workbook_is_written_in_another_format(gradebook, out):
     assert after == before
 
 
+@pytest.mark.slow
 def test_a_workbook_becomes_csv_without_rounding():
     save(class_book())
     golden(run("class.xlsx", "up.csv"))
@@ -311,6 +325,7 @@ LISTS = {
 """The text in braces is what the command adds."""
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("name", "out"), [("a.csv", "a.csv"), ("a.csv", "copy.csv"), ("text.xls", "text.xls")])
 @pytest.mark.parametrize("form", LISTS)
 def test_a_csv_file_keeps_every_other_byte(form, name, out):
@@ -320,6 +335,7 @@ def test_a_csv_file_keeps_every_other_byte(form, name, out):
     assert Path(out).read_bytes() == re.sub("[{}]", "", text).encode(encoding)
 
 
+@pytest.mark.slow
 def test_cells_are_found_where_pythons_csv_module_finds_them():
     draw = random.Random(1)
     for _ in range(3000):
@@ -334,12 +350,14 @@ def test_cells_are_found_where_pythons_csv_module_finds_them():
         assert [*csv.reader(io.StringIO(edited, newline=""))] == lines, text
 
 
+@pytest.mark.slow
 def test_an_export_that_is_filled_in_place_says_where_its_other_rows_are():
     Path("book.csv").write_text(text := CANVAS.replace("Doe, Jane", "ann").replace("Müller, Zoë", "bob"))
     assert "the complete export is saved as book-before.csv" in run("book.csv", "book.csv")
     assert Path("book-before.csv").read_text() == text
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("most", ["1,200.00", "1.200,00", "1 200,00", "1\N{NO-BREAK SPACE}200", "1'200.00", "1,200"])
 def test_a_maximum_with_a_separator_of_thousands_is_compared_with_the_points(most):
     Path("book.csv").write_text(f'Student,ID,Section,2A (7)\nPoints Possible,,,"{most}"\nann,1,A,\n', "utf-8")

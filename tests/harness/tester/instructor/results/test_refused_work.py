@@ -17,6 +17,8 @@ from tests.harness.tester.course.handed_in import make_folder, make_zip
 from tests.harness.tester.instructor.results.test_feedback import unzipped
 from tests.harness.tester.instructor.similar.test_similar import OWN
 
+pytestmark = pytest.mark.slow
+
 WORK = {"raft/raft.py": b"class Raft: ...\n"}
 
 

@@ -84,6 +84,7 @@ def graded(tmp_path_factory: pytest.TempPathFactory) -> Path:
 # ---------------------------------------------------------------------- results.json
 
 
+@pytest.mark.slow
 def test_every_results_json_has_the_documented_fields_only(graded: Path) -> None:
     files = sorted(graded.glob("submissions/*/results.json"))
     assert len(files) == 13
@@ -126,6 +127,7 @@ def test_a_test_whose_points_are_pending_has_no_score(tmp_path: Path) -> None:
     assert result["extra_data"]["raftlab"]["final"] is False
 
 
+@pytest.mark.slow
 def test_a_refused_submission_says_why_and_has_no_total(graded: Path) -> None:
     result, row = _results(graded, "zz-broken"), _rows(graded)["zz-broken"]
     page = (graded / "submissions" / "zz-broken" / "report.html").read_text(encoding="utf-8")
@@ -136,6 +138,7 @@ def test_a_refused_submission_says_why_and_has_no_total(graded: Path) -> None:
     assert re.findall(r'class="score">(.*?)</p>', page) == ["not graded"]
 
 
+@pytest.mark.slow
 def test_nobody_is_told_of_parts_that_are_not_graded(tmp_path: Path) -> None:
     write(a_class(), a_course([rule for rule in COURSE.tests if rule.part == "2A"]), tmp_path)
     for path in ("class.csv", "index.html", "submissions/student-03/report.html"):
@@ -182,6 +185,7 @@ def test_parts_with_submissions_of_their_own_add_up_with_the_lateness_of_each(tm
     assert "Not graded: 2B: it is empty" in page
 
 
+@pytest.mark.slow
 def test_lateness_and_notes_are_said(graded: Path) -> None:
     golden(_results(graded, "student-04")["output"])
     partial = _results(graded, "student-03")
@@ -190,6 +194,7 @@ def test_lateness_and_notes_are_said(graded: Path) -> None:
     assert partial["extra_data"]["raftlab"]["final"] is True
 
 
+@pytest.mark.slow
 def test_who_has_no_total_is_not_in_the_distribution(tmp_path: Path) -> None:
     store = _a_term()
     write(store, a_course([rule for rule in COURSE.tests if rule.part in ("2A", "2B")]), tmp_path)
@@ -241,6 +246,7 @@ def test_what_is_said_of_lateness_fits_what_it_costs(tmp_path: Path, days: float
     assert said in _results(tmp_path, "ada")["output"]
 
 
+@pytest.mark.slow
 def test_visibility_is_the_courses(tmp_path: Path) -> None:
     rules = [replace(rule, visibility="hidden") if rule.part == "4B" else rule for rule in COURSE.tests]
     write(a_class(), a_course(rules), tmp_path)
@@ -253,6 +259,7 @@ def test_visibility_is_the_courses(tmp_path: Path) -> None:
     assert not list(tmp_path.glob("submissions/student-05/failures/test_snapshot*"))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("visibility", ["hidden", "after_due_date"])
 def test_nothing_that_students_see_depends_on_hidden_tests(tmp_path: Path, visibility: str) -> None:
     hidden = COURSE.tests[1]
@@ -277,6 +284,7 @@ def test_nothing_that_students_see_depends_on_hidden_tests(tmp_path: Path, visib
 # ---------------------------------------------------------------------- class.csv and class.json
 
 
+@pytest.mark.slow
 def test_the_table_adds_up(graded: Path) -> None:
     rows = _rows(graded)
 
@@ -304,6 +312,7 @@ def test_no_text_is_a_formula(tmp_path: Path, name: str) -> None:
         assert text.startswith(("'", "x")) or text[0].isalnum()
 
 
+@pytest.mark.slow
 def test_spreadsheets_show_names_as_they_are(tmp_path: Path) -> None:
     names = ["Zoë Müller", "=1+1", "0042", "1-2", "李"]
     store = MadeUpStore([replace(submission(f"s{n}"), original=name) for n, name in enumerate(names)])
@@ -323,6 +332,7 @@ def test_spreadsheets_show_names_as_they_are(tmp_path: Path) -> None:
     assert {type(line[total].value) for line in lines} <= {int, float}
 
 
+@pytest.mark.slow
 def test_class_json_holds_what_the_results_say(graded: Path) -> None:
     data = json.loads((graded / "class.json").read_text())
     for name, theirs in data["submissions"].items():
@@ -334,6 +344,7 @@ def test_class_json_holds_what_the_results_say(graded: Path) -> None:
 # ---------------------------------------------------------------------- the same bytes, ours alone
 
 
+@pytest.mark.slow
 def test_the_same_outcomes_give_the_same_bytes(tmp_path: Path) -> None:
     first, again, other_times = a_class(), a_class(), a_class()
     again.taken.reverse()
@@ -349,6 +360,7 @@ def test_the_same_outcomes_give_the_same_bytes(tmp_path: Path) -> None:
     assert _written(tmp_path / "c") == written
 
 
+@pytest.mark.slow
 def test_what_is_gone_is_removed_if_it_was_ours(tmp_path: Path) -> None:
     store = a_class(4)
     write(store, COURSE, tmp_path)
@@ -439,6 +451,7 @@ def test_a_file_in_the_way_is_the_users_mistake(tmp_path: Path) -> None:
 # ---------------------------------------------------------------------- texts of submissions
 
 
+@pytest.mark.slow
 @given(st.text(st.characters(codec=None), max_size=40))
 def test_no_text_becomes_markup(text: str) -> None:
     for markup in (tag("p", text), tag("p", "x", title=text)):
@@ -449,6 +462,7 @@ def test_no_text_becomes_markup(text: str) -> None:
         assert markup.encode("utf-8").count(b"<") == 2
 
 
+@pytest.mark.slow
 @given(st.text(st.characters(codec=None), max_size=2000))
 def test_plain_texts_are_one_line_that_files_can_hold(text: str) -> None:
     line = plain(text)
@@ -458,6 +472,7 @@ def test_plain_texts_are_one_line_that_files_can_hold(text: str) -> None:
     line.encode("utf-8")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("text", HOSTILE.values(), ids=HOSTILE.keys())
 def test_hostile_verdicts_stay_texts_on_every_page(tmp_path: Path, text: str) -> None:
     store = _one(text)
@@ -507,6 +522,7 @@ def _read(page: Path) -> _Tags:
 # ---------------------------------------------------------------------- pages
 
 
+@pytest.mark.slow
 def test_pages_load_nothing_and_their_links_lead_somewhere(tmp_path: Path) -> None:
     store = a_class()
     store.taken[2] = replace(store.taken[2], name="ümit & co #1?")
@@ -526,6 +542,7 @@ def test_pages_load_nothing_and_their_links_lead_somewhere(tmp_path: Path) -> No
                 assert unquote(fragment) in read(target).ids, link
 
 
+@pytest.mark.slow
 def test_the_class_page_names_what_stands_out(graded: Path) -> None:
     text = (graded / "index.html").read_text(encoding="utf-8").replace("<wbr>", "")
     sections = {part.partition('"')[0]: part for part in text.split('<h2 id="')[1:]}
@@ -570,6 +587,7 @@ def test_what_every_run_of_every_test_says_is_told_once(tmp_path: Path) -> None:
     assert len(list(tmp_path.glob("submissions/zoe/failures/*"))) == 2
 
 
+@pytest.mark.slow
 def test_one_that_does_not_start_does_not_say_which_tests_are_hard(tmp_path: Path) -> None:
     write(_with_one_that_does_not_start(a_class(4)), COURSE, tmp_path)
     hardest = (tmp_path / "index.html").read_text(encoding="utf-8").split('<h2 id="hardest"')[1].split("<h2")[0]
@@ -606,7 +624,7 @@ def test_a_report_is_shown_and_cut_when_it_is_endless(tmp_path: Path) -> None:
     assert len(page) < 100_000
 
 
-@pytest.mark.exhaustive
+@pytest.mark.weekly
 @IN_LIGHT_AND_DARK
 def test_pages_fit_the_screen_and_can_be_read(tmp_path: Path, open_in_browser: Callable[..., Any]) -> None:
     write(a_class(6, verdict=lambda place: "x" * 400), COURSE, tmp_path)
@@ -619,6 +637,7 @@ def test_pages_fit_the_screen_and_can_be_read(tmp_path: Path, open_in_browser: C
         assert opened.evaluate("[...document.querySelectorAll('table')].every(t => t.caption && t.tHead)")
 
 
+@pytest.mark.slow
 def test_names_are_not_broken_where_there_is_room(tmp_path: Path, open_in_browser: Callable[..., Any]) -> None:
     store = a_class(6, verdict=lambda place: f"{'ABCDE'[place % 5]} no leader" * 30)
     for place, name in enumerate(("alice", "barbara", "charlie", "mallory", "desdemona", "frank")):
@@ -630,6 +649,7 @@ def test_names_are_not_broken_where_there_is_room(tmp_path: Path, open_in_browse
     assert page.evaluate(f"{links}.filter(link => link.getClientRects().length > 1).map(link => link.text)") == []
 
 
+@pytest.mark.slow
 def test_a_student_comes_from_the_class_to_a_failure_by_keyboard(
     tmp_path: Path, open_in_browser: Callable[..., Any]
 ) -> None:
@@ -645,6 +665,7 @@ def test_a_student_comes_from_the_class_to_a_failure_by_keyboard(
     assert not page.evaluate("document.querySelector('details').open")
 
 
+@pytest.mark.slow
 def test_the_lanes_of_a_reports_diagram_have_no_gaps(tmp_path: Path, open_in_browser: Callable[..., Any]) -> None:
     store = _one("no leader")
     failed = next(run for run in store.outcomes(store.taken[0].digest) if run.status is FAILED)

@@ -13,6 +13,8 @@ from tests.harness.conftest import ROOT
 from tests.harness.tester.course import short_parts
 from tests.harness.tester.course.handed_in import make_folder
 
+pytestmark = pytest.mark.slow
+
 CORRECT = {f"raft/{file.name}": file.read_bytes() for file in (ROOT / "raft").glob("*.py")}
 WORK = {
     "correct": CORRECT | {"raft/unused.py": b"def (", "raft/log.py": CORRECT["raft/log.py"] + b"\nimport numpy\n"},

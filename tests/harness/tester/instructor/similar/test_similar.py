@@ -104,6 +104,7 @@ def disguised(source: bytes) -> bytes:
     return ast.unparse(tree).replace("\n", "  # mine\n\n").encode()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("part", "package"), [("1A", "mapreduce"), ("2A", "raft"), ("4A", "kvraft"), ("5A", "shardkv")]
 )
@@ -116,6 +117,7 @@ def test_independent_solutions_are_not_flagged_but_the_reference_is(tmp_path, pa
     assert {pair[:2] for pair in flagged(found)} == {("copy", REFERENCE), *related}
 
 
+@pytest.mark.slow
 def test_independent_solutions_of_a_short_part_are_not_flagged(tmp_path):
     paths = "kvraft/server.py", "kvraft/clerk.py", "kvraft/lock.py"
     students = {each.name: {path: (each / path).read_bytes() for path in paths} for each in designs_of("kvraft")}
@@ -123,6 +125,7 @@ def test_independent_solutions_of_a_short_part_are_not_flagged(tmp_path):
     assert flagged(found) == [("store", "twin", True)]
 
 
+@pytest.mark.slow
 def test_a_disguised_copy_is_equal_even_in_a_module_beside_the_package(tmp_path):
     copy = {path: disguised(source) for path, source in OWN.items()}
     moved = {**OWN, "raft/raft.py": b"from mine import *", "mine.py": OWN["raft/raft.py"]}
@@ -145,6 +148,7 @@ def with_insertions(files: Mapping[str, bytes], *statements: str) -> dict[str, b
     return {path: ast.unparse(tree).encode() for path, tree in trees.items()}
 
 
+@pytest.mark.slow
 def test_inserted_statements_neither_hide_a_copy_nor_make_one(tmp_path):
     junk = "x = 0", "self.n += 1", "assert self.me >= 0", "if DEBUG:\n self.dump()", "for _ in (): break", "def f(): 1"
     students = {"ann": OWN, "bob": with_insertions(OWN, *junk), "cid": with_insertions(OTHER, *junk)}
@@ -152,6 +156,7 @@ def test_inserted_statements_neither_hide_a_copy_nor_make_one(tmp_path):
     assert (pair.first, pair.second, pair.percent, pair.is_equal) == ("ann", "bob", 100, False)
 
 
+@pytest.mark.slow
 def test_two_copies_with_different_log_lines_are_equal(tmp_path):
     students = {"ann": with_insertions(OWN, "print(f'{self.me}')"), "bob": with_insertions(OWN, "log.info('%s', x)")}
     assert flagged(compared(tmp_path, students)) == [("ann", "bob", True)]
@@ -163,6 +168,7 @@ def test_the_skeleton_with_a_few_lines_is_not_flagged(tmp_path):
     assert flagged(compared(tmp_path, {"ann": begun, "bob": begun})) == []
 
 
+@pytest.mark.slow
 def test_members_of_a_team_are_one_submission(tmp_path):
     (tmp_path / "teams.csv").write_text("name,team\ncid,Red\ndee,red\neve,Red\nnobody,Red")
     students = {"ann": OWN, "bob": OWN, "cid": OTHER, "dee": OTHER, "eve": {**OTHER, "raft/x.py": b""}, "fay": OWN}
@@ -170,6 +176,7 @@ def test_members_of_a_team_are_one_submission(tmp_path):
     assert flagged(found) == [("ann + bob", "fay", True)]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("source", [b"def (", b"x = " + b"1 + " * 100_000 + b"1"], ids=["syntax", "depth"])
 def test_a_file_that_cannot_be_parsed_is_named_and_the_rest_compared(tmp_path, source):
     pairs, [note] = pairs_in(compared(tmp_path, {"ann": OWN, "bob": {**OWN, "raft/x.py": source}}))
@@ -177,6 +184,7 @@ def test_a_file_that_cannot_be_parsed_is_named_and_the_rest_compared(tmp_path, s
     assert "raft/x.py" in note
 
 
+@pytest.mark.slow
 def test_the_line_of_a_grading_counts_a_pair_once_and_is_empty_without_one(tmp_path):
     with stored(tmp_path, {"ann": OWN, "bob": OTHER}, ["2A", "2B"]) as store:
         assert similar_line(store, ["2A", "2B"]) == ""
@@ -186,6 +194,7 @@ def test_the_line_of_a_grading_counts_a_pair_once_and_is_empty_without_one(tmp_p
         assert similar_line(store, ["2A", "2B"]).startswith("1 pair ")
 
 
+@pytest.mark.slow
 def test_a_courses_own_part_is_compared_with_its_reference(tmp_path):
     course = ROOT / "docs" / "examples" / "own_part"
     with stored(tmp_path, {"ann": code_in(course, "quorum")}, ["7A"]) as store:

@@ -14,6 +14,7 @@ from tester.judge.scope import Scope
 from tests.harness.tester.instructor.term.quick_commands import File
 
 
+@pytest.mark.slow
 def test_a_changed_test_is_named_for_its_part_until_everybody_is_graded_again(course, monkeypatch):
     tests = [SimpleNamespace(part=part, path=course.write(f"test_{part}.py", "assert 1")) for part in ("2A", "2B")]
     ann, bo = File("Ann"), File("Bo", version=1)
@@ -37,6 +38,7 @@ def test_a_changed_test_is_named_for_its_part_until_everybody_is_graded_again(co
         assert outdated("2B") == ["Ann", "Bo"]
 
 
+@pytest.mark.slow
 def test_a_test_that_is_added_to_a_graded_part_is_left_out_with_a_warning(course):
     course.grade("2A", [File("Ann")])
     tests = course_rules.graded_here("2A")
@@ -50,6 +52,7 @@ def test_a_test_that_is_added_to_a_graded_part_is_left_out_with_a_warning(course
     assert any("left out: test_added" in line for line in said)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("rules", "cost", "warns"), [("", 1, True), ("risk_cost = 0.2", 0.2, False)])
 def test_an_older_results_folder_keeps_the_full_cost_of_a_risk_by_default(course, monkeypatch, rules, cost, warns):
     for test in course_rules.graded_here("2A"):

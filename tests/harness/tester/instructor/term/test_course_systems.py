@@ -62,6 +62,7 @@ def test_canvas_decides_what_is_late(course, fields, total, warning):
     assert [warning in line for line in said] == ([True] if warning else [])
 
 
+@pytest.mark.slow
 def test_the_steps_in_canvas_follow_the_upload(course):
     course.grade("2A", [ANN], submitted=canvas_list(late=True))
     posted_by_hand = BOOK.replace("\n", "\n,,,,,Manual Posting\n", 1)
@@ -80,6 +81,7 @@ def test_the_steps_in_moodle_have_the_worksheet_before_the_reports(course):
     assert all(it in step for it, step in zip(("penalties", "worksheet again", "zip", "Released"), steps, strict=True))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("most", "grade"), [(None, "100"), (20, "20")])
 def test_moodle_gets_at_most_its_maximum(course, most, grade):
     course.write("exceptions.csv", "name,part,adjustment,reason\nAnn Ames,2A,5,a talk")
@@ -91,6 +93,7 @@ def test_moodle_gets_at_most_its_maximum(course, most, grade):
     assert f"105 of 100 points are entered as {grade} of {grade} in the gradebook, its maximum" in report_of(course)
 
 
+@pytest.mark.slow
 def test_canvas_takes_more_than_its_maximum(course):
     course.write("exceptions.csv", "name,part,adjustment,reason\namesann,2A,5,a talk")
     course.grade("2A", [ANN])
@@ -103,6 +106,7 @@ def test_a_scale_in_moodle_is_refused(course):
         course.upload("2A", WORKSHEET.format(",Scale", ""))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("file", "line"),
     [("studenttest", '"Student, Test",9,,x,A,'), ("testperson", f"Testperson,9,,{'5f' * 20},A,")],
@@ -117,6 +121,7 @@ def test_canvas_test_student_gets_points_but_is_in_no_figure(course, file, line)
     assert course.upload("2B", (BOOK + line).replace("2A", "2B"), missing_as_zero=True).missing == ()
 
 
+@pytest.mark.slow
 def test_a_lists_name_is_shown_but_the_folder_stays(course):
     course.grade("2A", [ANN])
     course.upload("2A", BOOK)
@@ -125,6 +130,7 @@ def test_a_lists_name_is_shown_but_the_folder_stays(course):
     assert "Ames, Ann" in (course.folder / "grades/submissions/amesann/report.html").read_text()
 
 
+@pytest.mark.slow
 def test_the_class_page_counts_late_work_that_costs_nothing_and_names_who_is_missing(course):
     course.write("course.toml", f"{RULES}slip_days = 3")
     course.grade("2A", [ANN], submitted=canvas_list(), class_list=f'{BOOK}"Booth, Bo",2,s2,bo,A,')
@@ -132,6 +138,7 @@ def test_the_class_page_counts_late_work_that_costs_nothing_and_names_who_is_mis
     assert "Booth, Bo" in page_of(course).partition('id="missing"')[2]
 
 
+@pytest.mark.slow
 def test_reports_and_tables_show_the_grade_that_is_uploaded(course):
     course.write("course.toml", "runs = 1\n[instructor]\nof = 30")
     course.grade("2A", [File(ANN.name, PARTIAL)])
@@ -141,6 +148,7 @@ def test_reports_and_tables_show_the_grade_that_is_uploaded(course):
     assert ">16.68<" in page_of(course)
 
 
+@pytest.mark.slow
 def test_a_part_without_points_cannot_be_scaled(course):
     tests = "".join(f"test.{each.name}.points = 0\n" for each in quick_commands._tests("2A"))
     course.write("course.toml", f"runs = 1\n{tests}[instructor]\nof = 100")

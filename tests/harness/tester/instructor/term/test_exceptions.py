@@ -127,6 +127,7 @@ def test_points_by_hand_do_not_wait_for_runs(tmp_path, course):
     assert (score.total, score.is_final) == (40, True)
 
 
+@pytest.mark.slow
 def test_points_by_hand_count_for_a_refused_submission(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     make_folder(tmp_path / "class", {"cid.zip": b"PK\3\4 cut off", "dee.zip": b"PK\3\4 cut off"})
@@ -266,6 +267,7 @@ def repositories(tmp_path_factory) -> Path:
     return folder
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("arguments", "lines", "rows"),
     [
@@ -315,6 +317,7 @@ def test_a_dry_run_lists_repositories(repositories, monkeypatch, arguments, line
     assert not Path("out").exists()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("days", [(2, 1), (1, 2)])
 def test_a_teams_repository_is_read_at_the_latest_deadline_of_its_members(repositories, monkeypatch, days):
     monkeypatch.chdir(repositories)

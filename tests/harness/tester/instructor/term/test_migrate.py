@@ -14,6 +14,8 @@ from tester.course.submission.submission import Submission
 from tester.instructor.term.migrate import open_store
 from tests.harness.tester.course.runs.test_grades_database import ANN, NO_LEADER, PLAN, begin, failed
 
+pytestmark = pytest.mark.slow
+
 
 def as_format_2(folder, *columns):
     with contextlib.closing(sqlite3.connect(folder / FILE, isolation_level=None)) as database:

@@ -1,4 +1,4 @@
-"""Random terms give the outputs of a plain model after each command. `make terms` runs 2,000 of them."""
+"""Random terms give the outputs of a plain model after each command. The variable TERMS says how many run."""
 
 from __future__ import annotations
 
@@ -25,6 +25,8 @@ from tests.harness.tester.instructor.term.course_systems import SYSTEMS
 from tests.harness.tester.instructor.term.moodle_term import run_moodle_term
 from tests.harness.tester.instructor.term.quick_commands import stand_ins
 from tests.harness.tester.instructor.term.random_term import run_term
+
+pytestmark = pytest.mark.slow
 
 TERMS = int(os.environ.get("TERMS", "20"))
 STEPS = 24
@@ -121,8 +123,6 @@ def a_team_sees_one_members_exceptions(patch: pytest.MonkeyPatch) -> None:
     patch.setattr(feedback, "_in_common", lambda scores, title: in_common(scores[:1], title))
 
 
-@pytest.mark.matrix
-@pytest.mark.exhaustive(but=["a_student_is_a_name-Canvas-1"])
 @pytest.mark.parametrize(
     ("put_back", "system", "first_seed"),
     [

@@ -9,6 +9,8 @@ import pytest
 from tester.course.runs.grades_database import Store
 from tests.harness.tester.instructor.term.quick_commands import PARTIAL, File, QuickCourse
 
+pytestmark = pytest.mark.slow
+
 DOWNLOAD = "lab-submissions"
 FILES = {"folders": "{}", "GitHub": "lab-{}", "Moodle": "{}_1_assignsubmission_file"}
 TEAMS = {"ann": "team-red", "bob": "team-red", "cid": "team-blue"}

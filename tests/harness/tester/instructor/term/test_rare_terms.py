@@ -18,6 +18,7 @@ def canvas_list(days: int) -> str:
     return json.dumps([{"user_id": 1, "seconds_late": days * 86_400, "submitted_at": f"2025-05-0{1 + days}T18:00:00Z"}])
 
 
+@pytest.mark.slow
 def test_a_moved_date_holds_though_the_course_system_counts_from_the_old_one(course: QuickCourse) -> None:
     for due, days in ((1, 1), (3, 3)):
         course.write(
@@ -27,6 +28,7 @@ def test_a_moved_date_holds_though_the_course_system_counts_from_the_old_one(cou
         assert course.totals() == {"amesann": 90}
 
 
+@pytest.mark.slow
 def test_a_team_on_canvas_is_timed_by_its_name_or_by_its_sender(course: QuickCourse) -> None:
     course.grade("2A", [File("amesann_1_91_work.zip")])
     course.grade("2B", [File("teamred_LATE_1_92_work.zip")], submitted="name,days_late\nTeam Red,1")
@@ -51,6 +53,7 @@ def test_the_last_second_of_grace_after_a_new_deadline_is_on_time(course: QuickC
     assert course.totals() == {"ann": 100, "bob": 90}
 
 
+@pytest.mark.slow
 def test_an_adjustment_counts_when_the_teams_work_is_dropped(course: QuickCourse) -> None:
     course.write("exceptions.csv", f"{EXCEPTIONS}ann,2A,,,5,a talk")
     course.grade("2A", [File("red"), File("bob")], teams="name,team\nann,red")
@@ -66,6 +69,7 @@ def test_a_members_own_points_can_be_adjusted(course: QuickCourse) -> None:
     assert [row["student"] for row in course.rows("students.csv")] == ["ann", "bob"]
 
 
+@pytest.mark.slow
 def test_a_new_policy_that_wants_more_runs_asks_for_another_grading(course: QuickCourse) -> None:
     course.grade("2A", [File("ann.zip")])
     for policy, is_asked in (("all", False), ("fraction", True), ("fraction", True)):
@@ -74,6 +78,7 @@ def test_a_new_policy_that_wants_more_runs_asks_for_another_grading(course: Quic
         assert any(each.startswith("2A has a new scoring policy") for each in said) == is_asked
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("exception", "grades"), [("", []), ("Ann Ames,2B,,50,,an oral exam", ["50", "100"])])
 def test_a_groups_slip_days_count_only_for_members_who_get_its_result(course: QuickCourse, exception, grades) -> None:
     course.write("course.toml", "runs = 1\n[late]\npercent_per_day = 10\nslip_days = 2")
@@ -98,6 +103,7 @@ def test_the_list_of_late_students_may_come_from_a_pipe(course):
     assert course.totals() == {"Ann": 80}
 
 
+@pytest.mark.slow
 def test_a_total_without_the_work_of_the_students_team_is_not_final(course):
     course.grade("2A", [File("Ann"), File("Cid")])
     course.grade("2B", [File("red"), File("Cid")])

@@ -10,6 +10,7 @@ from tests.harness.tester.instructor.term.quick_commands import PARTIAL, File, Q
 DOWNLOAD = "lab-submissions"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("file", ["{}", "lab-{}", "{}_assignsubmission_file"], ids=["folders", "GitHub", "Moodle"])
 @pytest.mark.parametrize("third", ["Ann", "Cid"], ids=["swapped", "shifted"])
 def test_a_corrected_list_moves_earlier_work(course: QuickCourse, file: str, third: str) -> None:
@@ -22,6 +23,7 @@ def test_a_corrected_list_moves_earlier_work(course: QuickCourse, file: str, thi
     assert course.totals() == {"Bob": 300, third: 100.05}
 
 
+@pytest.mark.slow
 def test_work_moves_with_its_id_in_canvas(course: QuickCourse) -> None:
     files = [File("liwei_1_91_work.zip"), File("liwei_2_92_work.zip", PARTIAL)]
     course.grade("2A", files, names_file="name,student\nliwei_1,Ann\nliwei_2,Bob")
@@ -30,6 +32,7 @@ def test_work_moves_with_its_id_in_canvas(course: QuickCourse) -> None:
     assert course.totals() == {"Bob": 300, "Ann": 100.05}
 
 
+@pytest.mark.slow
 def test_joining_two_students_drops_work_only_if_the_command_replaces_it(course: QuickCourse) -> None:
     course.grade("2A", [File("ann", PARTIAL), File("ann-again")])
     names, before = "name,student\nann-again,ann", course.stored()
@@ -42,6 +45,7 @@ def test_joining_two_students_drops_work_only_if_the_command_replaces_it(course:
     assert course.totals() == {"ann": 100}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("first", "totals"),
     [("Wei Li", {"Wei Li": 33.35, "Wei Li 2": 100}), ("Wei Li 2", {"Wei Li 2": 133.35})],

@@ -11,6 +11,8 @@ from tester.instructor.intake.read_download import take_all
 from tests.harness.tester.course.handed_in import make_folder, make_zip
 from tests.harness.tester.instructor.term.quick_commands import FULL, PARTIAL, File
 
+pytestmark = pytest.mark.slow
+
 BOOK = 'Student,ID,Section,Lab 2A (7)\n"Booth, Bo",2,A,'
 LATE = json.dumps([{"user_id": 2, "seconds_late": 90_000, "submitted_at": "2025-05-02T19:00:00Z", "late": True}])
 UPLOAD = "boothbo_LATE_2_92_lab.zip"

@@ -25,6 +25,7 @@ def grades(course: QuickCourse, book: str = BOOK, **options: str) -> list[str]:
     return [line[-1] for line in course.upload("2A", book, missing_as_zero=True, **options).lines[1:]]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "names",
     [ROSTER, "username,email,student\nxk42,kim@example.edu,K.\nquokka,lund@example.edu,Liz Lund"],
@@ -38,12 +39,14 @@ def test_an_address_in_the_list_of_names_finds_the_student_later(course, names, 
     assert grades(course) == ["100", "33.35"]
 
 
+@pytest.mark.slow
 def test_other_addresses_logins_and_numbers_in_the_gradebook_do_not_contradict_the_roster(course):
     grade(course, names_file=ROSTER)
     book = "name,email,username,id number,2A\nLiz Lund,ll@uni.edu,ll7,14,\nKim Kay,kim@example.edu,kk1,15,"
     assert grades(course, book) == ["33.35", "100"]
 
 
+@pytest.mark.slow
 def test_a_renamed_account_keeps_its_student(course):
     grade(course, names_file=ROSTER.replace("kim@example.edu", ""))
     course.grade("2B", [File("lab-kim")], "lab-submissions", names_file=ROSTER.replace("xk42", "kim"))
@@ -65,6 +68,7 @@ def test_a_team_that_is_named_after_a_tutor_is_graded(course):
     assert course.totals() == {"Liz Lund": 100}
 
 
+@pytest.mark.slow
 def test_the_staff_in_a_gradebook_get_no_zero(course):
     course.grade("2A", [File("Ann")])
     filled = course.upload("2A", "name,role,2A\nAnn,Student,\nTom,TA,\nBo,auditor,", missing_as_zero=True)

@@ -6,6 +6,8 @@ import pytest
 
 from tests.harness.tester.instructor.term.quick_commands import PARTIAL, File, QuickCourse
 
+pytestmark = pytest.mark.slow
+
 PEOPLE = ("Ann", "Bo", "Cid")
 SUBMITTED, REOPENED = "Submitted for grading,5 May", "Reopened,16 May"
 

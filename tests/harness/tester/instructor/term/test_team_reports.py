@@ -10,6 +10,8 @@ from tester.instructor.results import feedback, student_page, write_results
 from tests.harness.tester.instructor.results.test_feedback import unzipped
 from tests.harness.tester.instructor.term.quick_commands import PARTIAL, File, QuickCourse
 
+pytestmark = pytest.mark.slow
+
 TEAMS = "name,team\nAnn Ames,Red\nBo Booth,Red"
 MOODLE = "Identifier,Full name,Group,Grade,Last modified (grade)\nParticipant 21,Ann Ames,Red,,-\n"
 MOODLE += "Participant 22,Bo Booth,Red,,-"

@@ -38,6 +38,7 @@ CONTRADICTIONS = {
 }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("files", "lists", "message"), CONTRADICTIONS.values(), ids=CONTRADICTIONS)
 def test_a_contradiction_is_refused_and_changes_no_points(course, files, lists, message):
     course.grade("2A", [File("Cid")])
@@ -54,12 +55,14 @@ def test_two_lists_of_exceptions_are_refused(course):
         course.grade("2A", [File("Ann")])
 
 
+@pytest.mark.slow
 def test_an_upload_cannot_move_a_student_out_of_a_graded_team(course):
     course.grade("2A", [File("red"), File("blue", PARTIAL)], teams=f"{RED}\nCid,blue")
     with pytest.raises(UsageError, match="Ann is listed in blue, but was in red"):
         course.upload("2A", "name,2A\nAnn,\nBo,\nCid,", teams="name,team\nAnn,blue")
 
 
+@pytest.mark.slow
 def test_a_known_student_with_another_canvas_id_is_refused(course):
     book = 'Student,ID,SIS User ID,Section,2A\n"Ames, Ann",{},s1,A,'
     course.grade("2A", [File("amesann_1_91_lab.zip")])
@@ -68,6 +71,7 @@ def test_a_known_student_with_another_canvas_id_is_refused(course):
         course.upload("2A", book.format(2))
 
 
+@pytest.mark.slow
 def test_two_students_with_the_name_of_one_team_member_are_refused(course):
     late = canvas_list(0, 0)
     course.grade("2A", [File("red_1_91_lab.zip")], submitted=late, teams="name,team\nAnn Ames,red")
@@ -75,6 +79,7 @@ def test_two_students_with_the_name_of_one_team_member_are_refused(course):
         course.upload("2A", 'Student,ID,Section,2A\n"Ames, Ann",1,A,\n"Ames, Ann",2,A,')
 
 
+@pytest.mark.slow
 def test_a_part_without_a_list_of_teams_uses_the_teams_of_the_part_before(course):
     course.grade("2A", [File("red")], teams=RED)
     course.grade("2B", [File("red")], teams="name,team\nAnn,red\nCid,red")
@@ -85,6 +90,7 @@ def test_a_part_without_a_list_of_teams_uses_the_teams_of_the_part_before(course
     assert any("2C uses the teams of 2B" in line for line in said)
 
 
+@pytest.mark.slow
 def test_the_work_of_a_team_whose_members_have_all_left_counts_for_nobody(course):
     files = [File("red"), File("blue", PARTIAL)]
     course.grade("2A", files, teams="name,team\nAnn,red\nBo,blue")
@@ -102,6 +108,7 @@ def test_a_teams_work_counts_for_its_members_whoever_has_sent_it(course, sender,
     assert any("belongs to no member" in line for line in said) == warns
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("days", [(1, 3), (3, 1)], ids=["least first", "least last"])
 def test_a_team_gets_the_least_lateness_that_the_course_system_lists_for_a_member(course, days):
     late = canvas_list(*days)

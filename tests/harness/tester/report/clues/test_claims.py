@@ -258,6 +258,7 @@ def questions_in(source: str) -> Iterator[str]:
             yield node.value
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "folder", ["tester/report/clues", "tester/report/causes/comparisons", "tester/clusters", "tester/judge"]
 )

@@ -21,6 +21,8 @@ from tester.report.failures.report import Report
 from tests.harness.conftest import ROOT
 from tests.harness.solutions import plant, plant_mutant
 
+pytestmark = pytest.mark.slow
+
 TOLD = {  # mistake -> (a test that catches it, the seed, what a clue says)
     "leader-silent-at-first": ("test_initial_election", 1, "had received the votes of a majority for term 1"),
     "one-heartbeat-clock-for-all": ("test_initial_election", 1, "leader 2 had sent that server no heartbeat"),
@@ -132,7 +134,6 @@ def test_a_clue_tells_of_leaders_that_give_up_too_soon(tmp_path):
     assert any("times a leader stopped sending" in clue.text for clue in clues), clues
 
 
-@pytest.mark.exhaustive(but=["actor-partial-test_lock_many_clients_unreliable"])
 @pytest.mark.parametrize("test", ["test_backup", "test_figure8_unreliable", "test_lock_many_clients_unreliable"])
 @pytest.mark.parametrize("design", ["actor-partial", "pre-vote", "store-that-polls"])
 def test_runs_of_correct_solutions_have_no_clue(design, test, tmp_path):

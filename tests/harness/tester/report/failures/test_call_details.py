@@ -246,7 +246,7 @@ def test_a_helper_that_never_sees_a_reply_is_not_said_to_get_it(link_at):
     assert link_at("self.leader += 1").text == "runs after a reply from server 0"
 
 
-@pytest.mark.exhaustive
+@pytest.mark.weekly
 def test_the_failure_has_the_number_of_the_call_that_hangs(tmp_path):
     solution = changed_reference(tmp_path, ", timeout=CALL_TIMEOUT", "", "kvraft/clerk.py")
 
@@ -258,7 +258,7 @@ def test_the_failure_has_the_number_of_the_call_that_hangs(tmp_path):
     assert (last_line.site, last_line.outcome) == (report.verdict.place, "")
 
 
-@pytest.mark.exhaustive
+@pytest.mark.weekly
 def test_a_shown_commit_has_the_arrow_of_its_decision(tmp_path):
     report = of_mutant("read-keys-not-locked", tmp_path)
 

@@ -12,6 +12,8 @@ from tests.harness.conftest import ROOT
 from tests.harness.own_pytest import run_in_process, run_tester
 from tests.harness.solutions import plant_mutant
 
+pytestmark = pytest.mark.slow
+
 NOTE = "raft/raft.py has changed"
 COMMANDS = "timeline", "timeline --watch voted_for", "timeline --html page.html", "logs", "export", "failures"
 

@@ -29,6 +29,8 @@ from tests.harness.pages import settle
 from tests.harness.report_reading import code_section, flattened
 from tests.harness.solutions import plant_mutant
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.fixture
 def failed(tmp_path):
@@ -50,7 +52,7 @@ def functions(evidence):
     return {link.function.partition("(")[0] for link in Report.of(evidence).causes.chain}
 
 
-@pytest.mark.exhaustive
+@pytest.mark.weekly
 @pytest.mark.parametrize("seed", [1, 2, 3, 4, 7])
 def test_a_lost_put_is_followed_back_to_the_install_that_lacked_it(failed, tmp_path, seed):
     solution = tmp_path / "solution"
@@ -95,7 +97,7 @@ def test_watch_lists_the_changes_of_a_field_with_their_lines(failed, tmp_path):
         CliRunner().invoke(app, [*command, "vote"], catch_exceptions=False)
 
 
-@pytest.mark.exhaustive
+@pytest.mark.weekly
 def test_the_page_leads_from_a_value_and_from_a_save_to_their_lines(failed, tmp_path, open_in_browser):
     evidence = failed("log-not-restored", "test_persist_basic")
     write_run(tmp_path, evidence, Report.of(evidence))
@@ -139,7 +141,7 @@ def test_the_lines_behind_a_message_of_an_async_raft_are_those_of_its_own_task(f
     assert ("Raft.become_candidate", "Raft.watch_leader") in stacks
 
 
-@pytest.mark.exhaustive
+@pytest.mark.weekly
 def test_a_report_shows_no_line_from_before_its_recording_began(failed, tmp_path, monkeypatch):
     monkeypatch.setattr("tester.report.failures.second_run.RECORDED_EVENTS", 500)
     solution = tmp_path / "solution"

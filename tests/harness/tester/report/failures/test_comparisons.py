@@ -62,6 +62,7 @@ def compared(solution, test):
         return compare(Case(trace, VOTE_SAVED.broken("", *trace.servers)), recorder), recorder.observations
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("mutant", "test", "named", "functions"),
     [
@@ -77,6 +78,7 @@ def test_a_finding_leads_to_the_functions_that_omit_something(mutant, test, name
     assert named in report.causes.findings[0].text
 
 
+@pytest.mark.slow
 def test_a_wrongly_restored_field_leads_to_its_line_and_leaves_no_clue(tmp_path):
     changed_reference(tmp_path, "state.last_included_term, state.log", "state.last_included_index, state.log")
     report = report_of(tmp_path, "test_snapshot_all_crash")
@@ -86,7 +88,7 @@ def test_a_wrongly_restored_field_leads_to_its_line_and_leaves_no_clue(tmp_path)
     assert not report.causes.clues
 
 
-@pytest.mark.exhaustive(but=["restart"])
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("mutant", "test"),
     [
@@ -117,12 +119,14 @@ def test_wrong_state_is_shown_only_on_the_verdicts_servers_and_before_the_failur
         assert not servers_shown("c0", returned_ns=1)
 
 
+@pytest.mark.slow
 def test_a_field_that_a_crash_would_lose_names_the_lines_that_save_and_load(tmp_path):
     [finding] = report_of(plant_mutant("vote-not-restored", tmp_path), "test_persist_basic").causes.findings
     load, save = (origin.stack[0] for origin in finding.origins)
     assert finding.text.endswith(f"(save at {save} in _save_locked, load at {load} in _restore)")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("records", [True, False])
 def test_a_stuck_reader_is_shown_where_it_waits(tmp_path, records):
     line, wait = "        self.last_applied = index\n", "self.raft.get_state()[1] or threading.Event().wait()"
@@ -133,6 +137,7 @@ def test_a_stuck_reader_is_shown_where_it_waits(tmp_path, records):
     assert not records or [each.text for each in statements(report)] == [wait]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("use", "findings"), [("assert self.mark >= 0", 1), ("print(self.mark)", 0)])
 def test_replicas_differ_only_in_a_field_that_is_used(tmp_path, use, findings):
     drawn = f"{DO_OP}        import random\n        self.mark = random.getrandbits(60)\n        {use}\n"
@@ -140,6 +145,7 @@ def test_replicas_differ_only_in_a_field_that_is_used(tmp_path, use, findings):
     assert ["index 1: Store.mark" in each.text for each in found] == [True] * findings
 
 
+@pytest.mark.slow
 def test_two_states_of_one_server_are_not_called_replicas(tmp_path):
     drawn = f"{DO_OP}        import random\n        self.mark = random.getrandbits(8)\n        assert self.mark >= 0\n"
     options = Options(solution=changed_reference(tmp_path, DO_OP, drawn, "kvraft/store.py"))
@@ -152,7 +158,7 @@ def test_two_states_of_one_server_are_not_called_replicas(tmp_path):
     golden(finding.text)
 
 
-@pytest.mark.exhaustive
+@pytest.mark.weekly
 @pytest.mark.parametrize("design", ["store-with-batches", "store-with-a-table-of-clients"])
 def test_correct_designs_show_no_difference(design, tmp_path):
     solution = next(each for each in correct_designs.load_all(ROOT) if each.name == design).plant(ROOT, tmp_path)
@@ -169,12 +175,14 @@ def test_two_long_values_are_shown_where_they_differ():
             assert max(len(one), len(other)) <= 40
 
 
+@pytest.mark.slow
 def test_a_clerk_that_is_refused_all_the_time_is_not_said_to_lack_replies(tmp_path):
     report = report_of(plant_mutant("clerk-keeps-its-configuration", tmp_path), "test_group_joins")
     texts = [report.verdict.text, *(found.text for found in (*report.causes.findings, *report.causes.clues))]
     golden(re.sub(r"\b\d{2,}\b", "N", "\n".join(texts)))
 
 
+@pytest.mark.slow
 def test_an_entry_that_is_changed_in_place_is_no_loss_in_a_restart(tmp_path):
     in_place = Replacement(
         "raft/raft.py",
@@ -199,6 +207,7 @@ def test_a_difference_in_the_verdicts_key_is_preferred():
     ]
 
 
+@pytest.mark.slow
 def test_a_loss_long_before_the_failure_does_not_replace_the_code(tmp_path):
     solution = plant_mutant("installed-snapshot-not-saved", tmp_path)
     with attempt(graded_test("test_snapshot_init"), Run(1, Options(solution=solution))) as made:
@@ -234,6 +243,7 @@ def test_a_thread_that_has_just_come_to_a_lock_is_not_said_to_wait_for_it(since_
     assert (holder in finding.origins, "held by" in finding.text) == (is_stuck, is_stuck)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("mutant", "test", "names_last_applied"),
     [

@@ -13,6 +13,8 @@ from tests.harness.conftest import ROOT
 from tests.harness.own_pytest import run_tester
 from tests.harness.solutions import changed_reference
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.fixture
 def go_shaped(tmp_path):

@@ -40,6 +40,7 @@ VARIABLES = ["a", "b", "self.x", "one.value", "other.value", "table['k']", "tabl
 OF_VALUES = Edge.LOCAL, Edge.RESULT, Edge.FIELD, Edge.MESSAGE
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(8))
 def test_a_slice_has_exactly_the_statements_that_its_value_comes_from(tmp_path, seed):
     """Each statement sets a bit of its own, so the result itself names the statements that have reached it."""
@@ -128,6 +129,7 @@ class Server:
 """
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(6))
 def test_bytes_from_a_socket_depend_on_exactly_the_statements_that_wrote_them(tmp_path, seed):
     """Each statement sends its own line number."""

@@ -100,6 +100,7 @@ def validator() -> Any:
     return jsonschema.Draft202012Validator(schema())
 
 
+@pytest.mark.slow
 @given(VALUES)
 def test_every_value_can_be_decoded_again(validator, value):
     [line] = exported([Applied(1, "0", encode(value))])
@@ -149,6 +150,7 @@ def test_bytes_that_cannot_be_decoded_are_exported_as_bytes(payload, validator):
     validator.validate(line)
 
 
+@pytest.mark.slow
 def test_every_line_of_a_run_is_valid_and_equals_its_event(journal, validator):
     head, *found = [json.loads(line) for line in lines(journal, FAILURE)]
     validator.validate(head)
@@ -262,6 +264,7 @@ def test_a_dash_writes_the_export_alone_to_stdout(tester, kept, file_format):
     assert (code, out, err) == (0, Path("file").read_text(encoding="utf-8"), "")
 
 
+@pytest.mark.slow
 def test_a_reader_that_closes_the_pipe_is_no_error(kept):
     command = f"{sys.executable} -m tester export {kept} --out - | head -n 1"
     (kept / "run.journal").write_bytes(written(journal_of(SMALL * 1000)))

@@ -36,7 +36,7 @@ def test_a_single_failure_has_no_summary():
     assert list(rule_summary(RUNS[:1])) == []
 
 
-@pytest.mark.exhaustive(but=["one process"])
+@pytest.mark.slow
 @pytest.mark.parametrize("workers", [(), ("-n", "2")], ids=["one process", "workers"])
 def test_pytest_names_the_shortest_run_of_a_rule(run_pytest, tmp_path, workers):
     solution = plant_mutant("append-not-saved", tmp_path)

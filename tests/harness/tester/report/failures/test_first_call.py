@@ -20,6 +20,8 @@ from tests.harness.audit.failures import CATCHES, Failure, failure_of
 from tests.harness.solutions import changed_reference, plant_mutant
 from tests.harness.tester.report.story.made_up_runs import told
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.fixture
 def failure(tmp_path):
@@ -28,7 +30,6 @@ def failure(tmp_path):
         yield lambda name: stack.enter_context(failure_of(plant_mutant(name, tmp_path / name), *CATCHES[name]))
 
 
-@pytest.mark.exhaustive(but=["repeated ids"])
 @pytest.mark.parametrize(
     ("mutant", "function", "row"),
     [

@@ -43,6 +43,7 @@ def keep(tmp_path):
         yield kept
 
 
+@pytest.mark.slow
 def test_journal_history_and_pages_of_a_failure_are_kept(tmp_path, keep):
     kept = keep(report="the report")
     folder = kept.folder
@@ -59,17 +60,20 @@ def test_journal_history_and_pages_of_a_failure_are_kept(tmp_path, keep):
     assert "pytest test_x --seed 7" in index
 
 
+@pytest.mark.slow
 def test_a_shrunk_run_is_kept_beside_the_whole_one(tmp_path, keep):
     assert [keep().folder.name, keep(is_shrunk=True).folder.name] == ["test_x-seed-7", "test_x-seed-7-shrunk"]
     assert len(failures.kept(tmp_path)) == 2
 
 
+@pytest.mark.slow
 def test_a_repeated_run_replaces_the_first(tmp_path, keep):
     keep("first")
     keep("second")
     assert [each.failure.text for each in failures.kept(tmp_path)] == ["second"]
 
 
+@pytest.mark.slow
 def test_only_the_latest_failures_stay(tmp_path, keep, monkeypatch):
     monkeypatch.setattr(failures, "MOST_KEPT", 2)
     for seed in (1, 2, 3):
@@ -78,6 +82,7 @@ def test_only_the_latest_failures_stay(tmp_path, keep, monkeypatch):
     assert not (tmp_path / failures.FOLDER / "test_x-seed-1").exists()
 
 
+@pytest.mark.slow
 def test_a_failure_that_release_0_1_0_kept_still_opens(tmp_path, keep):
     """It also said when the verdict's moment was, as `focus`."""
     file = keep().folder / "failure.json"
@@ -91,6 +96,7 @@ def test_a_failure_that_release_0_1_0_kept_still_opens(tmp_path, keep):
     assert re.search(r"test_x, seed 7, [-\d]+ [:\d]+: it broke", shown.output)
 
 
+@pytest.mark.slow
 def test_the_verdict_is_kept_with_its_rule_and_facts(tmp_path, keep):
     verdict = ASSERTION.broken("it broke", 1, term=2, events=[5], place="a.py:1", key="k")
     keep(verdict)
@@ -106,6 +112,7 @@ def test_the_index_shows_a_verdict_as_text(keep):
     assert "<script" not in (keep("<script>alert(1)</script>").folder.parent / "index.html").read_text()
 
 
+@pytest.mark.slow
 def test_the_command_lists_the_failures(tmp_path, keep):
     none = CliRunner().invoke(app, ["failures", "--root", str(tmp_path)])
     assert none.exit_code == 0
@@ -119,6 +126,7 @@ def test_the_command_lists_the_failures(tmp_path, keep):
     assert CliRunner().invoke(app, ["failures", "--root", str(inside)]).output == some.output
 
 
+@pytest.mark.slow
 def test_the_command_groups_the_failures_that_are_alike(tmp_path, keep):
     """As the summary of pytest does."""
     places = {"at 0.3 s": "a.py:1", "in other words": "a.py:1", "too late": "a.py:2", "at 2 s": "a.py:1"}
@@ -140,6 +148,7 @@ def test_the_command_groups_the_failures_that_are_alike(tmp_path, keep):
     ]
 
 
+@pytest.mark.slow
 def test_pytest_keeps_failing_runs_and_says_where(pytester, monkeypatch, tmp_path):
     pytester.makepyfile(
         """
@@ -164,6 +173,7 @@ def test_pytest_keeps_failing_runs_and_says_where(pytester, monkeypatch, tmp_pat
     assert len(failures.kept(pytester.path)) == 1
 
 
+@pytest.mark.slow
 def test_very_long_output_does_not_fill_the_terminal_and_all_of_it_is_kept(pytester, monkeypatch, tmp_path):
     standing = "        self.role = Role.CANDIDATE\n"
     printing = "        print('y' * 400_000)\n        for number in range(3_000): print('number', number)\n"
@@ -187,6 +197,7 @@ def test_very_long_output_does_not_fill_the_terminal_and_all_of_it_is_kept(pytes
     assert "number 2999" in logs.stdout
 
 
+@pytest.mark.slow
 def test_pytest_names_the_history_of_clients(pytester):
     pytester.makepyfile(
         """

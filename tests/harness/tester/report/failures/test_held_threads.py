@@ -16,6 +16,8 @@ from tests.harness.audit.held_threads import is_about_a_thread
 from tests.harness.solutions import changed_reference, plant_mutant
 from tests.harness.tester.report.failures.test_writers import rows
 
+pytestmark = pytest.mark.slow
+
 
 def report_of_situation(situation, solution, *, records=True):
     def play(run):
@@ -28,7 +30,6 @@ def report_of_situation(situation, solution, *, records=True):
         return Report.of(Evidence(made.run, made.error, "test_hold", recorder=recorder))
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("removal", ["del self.waiters[index]", "self.waiters.pop(index)", "self.waiters.clear()"])
 def test_a_failed_look_up_leads_to_the_removal_by_the_held_thread(tmp_path, removal):
     mistake = f"waiter.done.set()\n            if index in self.waiters:\n                {removal}\n            else:"
@@ -43,7 +44,6 @@ def test_a_failed_look_up_leads_to_the_removal_by_the_held_thread(tmp_path, remo
     assert remover.released_at == release.at
 
 
-@pytest.mark.slow
 def test_a_snapshot_from_another_thread_shows_that_thread_on_its_server(tmp_path):
     solution = plant_mutant("snapshot-thread-takes-the-lock-first", tmp_path)
 
@@ -54,7 +54,6 @@ def test_a_snapshot_from_another_thread_shows_that_thread_on_its_server(tmp_path
     assert (call.host, call.name) == ("0", "_compact")
 
 
-@pytest.mark.slow
 def test_the_line_and_the_end_of_a_hold_that_times_out_need_no_recording(tmp_path):
     solution = plant_mutant("snapshot-thread-takes-the-lock-first", tmp_path)
 
@@ -66,7 +65,6 @@ def test_the_line_and_the_end_of_a_hold_that_times_out_need_no_recording(tmp_pat
     assert release.at - hold.at == pytest.approx(1e9, abs=1e6)
 
 
-@pytest.mark.slow
 def test_a_call_that_outlasts_its_timeout_has_a_row_for_its_held_thread(tmp_path):
     solution = plant_mutant("old-acknowledgement-within-the-timeout", tmp_path)
 

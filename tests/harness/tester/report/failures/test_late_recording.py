@@ -12,6 +12,8 @@ from tester.report.failures.folder import CAUSE, FOLDER, RECORDING
 from tests.harness.conftest import ROOT
 from tests.harness.own_pytest import run_in_process, run_tester
 
+pytestmark = pytest.mark.slow
+
 TEST = """
 from pathlib import Path
 
@@ -49,8 +51,6 @@ def assert_opens_without_executing(folder=SAVED):
     return output
 
 
-@pytest.mark.slow
-@pytest.mark.exhaustive(but=["watch"])
 @pytest.mark.parametrize("options", [["--watch=voted_for"], ["--html=x.html"], []], ids=["watch", "html", "diagram"])
 def test_a_missing_recording_is_made_once_and_gives_the_whole_report(fail, options):
     fail("--tb=auto")
@@ -108,7 +108,6 @@ def test_a_saved_run_cannot_choose_what_is_executed(fail):
     assert_opens_without_executing()
 
 
-@pytest.mark.slow
 def test_a_repetition_that_differs_leaves_the_saved_run_as_it_was(fail):
     fail()
     before = saved_files()

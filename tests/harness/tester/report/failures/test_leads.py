@@ -29,6 +29,7 @@ def rows(link):
     return [line.text.strip() for line in link.lines]
 
 
+@pytest.mark.slow
 def test_the_line_that_cleared_a_vote_is_the_clue_and_the_second_call(report):
     line = "        self._become_follower_locked(term)\n        self._reset_election_timer_locked()\n"
     found = report(change=(line, f"{line}        self.voted_for = None\n"), run=("test_many_elections", 2))
@@ -38,30 +39,34 @@ def test_the_line_that_cleared_a_vote_is_the_clue_and_the_second_call(report):
     assert [event.text for event in found.story.events if event.is_marked] == ["voted_for = None"]
 
 
+@pytest.mark.slow
 def test_the_commit_that_allowed_an_apply_is_the_first_call(report):
     first = report("older-term-committed", run=("test_deposed_by_a_loser", 1)).causes.brief_chain[0]
     assert first.function == "Raft._handle_reply_locked(peer=0)"
     assert {"if index > self.commit_index:", "self.commit_index = index"} <= set(rows(first))
 
 
+@pytest.mark.slow
 def test_an_unsaved_own_vote_leads_to_the_election_and_not_to_the_first_start(report):
     found = report(change=("        self.voted_for = self.me\n", ""), run=("test_persist_more", 1))
     assert "self.current_term += 1" in rows(found.causes.brief_chain[0])
     assert all(link.at for link in found.causes.chain)
 
 
-@pytest.mark.exhaustive
+@pytest.mark.weekly
 def test_a_refusal_that_a_finding_names_leads_to_the_leaders_handling_of_it(report):
     line = "self.next_index[peer] = self._step_back_locked(peer, args, reply)"
     mistake = "self.next_index[:][peer] = self._step_back_locked(peer, args, reply)"
     assert mistake in rows(report(change=(line, mistake), run=("test_fail_agree", 1)).causes.brief_chain[0])
 
 
+@pytest.mark.slow
 def test_the_timeline_of_a_late_command_has_the_change_of_leader_after_its_submission(report):
     found = report("leader-without-progress-steps-down")
     assert "leader, term 2" in [event.text for event in found.story.events]
 
 
+@pytest.mark.slow
 def test_the_rows_below_an_apply_are_not_those_of_another_entry(report):
     before = "            for message in batch:\n                self.apply_ch.put(message)\n"
     after = """\
@@ -77,6 +82,7 @@ def test_the_rows_below_an_apply_are_not_those_of_another_entry(report):
     assert "self.apply_ch.put(copy)" not in rows(first)
 
 
+@pytest.mark.slow
 def test_a_row_that_starts_a_thread_stays_although_no_dependence_leads_to_it(report):
     chain = report("applies-on-many-threads").causes.brief_chain
     assert any(row.startswith("threading.Thread(target=self._put_all") for link in chain for row in rows(link))
@@ -126,6 +132,7 @@ class Entry:
             return error
 
 
+@pytest.mark.slow
 def test_routine_rows_are_recognised_whatever_their_names(tmp_path):
     causes = report_of(Entry(), "gate", GATE, tmp_path).causes
     essential = ["if self.count >= 0:", "self.count += 2", "total = self.count + 1", "return total"]
@@ -175,6 +182,7 @@ def test_the_story_of_a_long_call_says_when_its_message_arrived(tmp_path):
     assert (reply.order, reply.sent) in {(event.order, event.at) for event in report.story.events}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("mutant", "code"),
     [

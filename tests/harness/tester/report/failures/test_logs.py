@@ -191,6 +191,7 @@ def test_the_run_that_is_shown_is_named(tmp_path):
     assert "standing for election" in done.stdout
 
 
+@pytest.mark.slow
 def test_a_terminal_gets_a_bounded_part_of_very_much(show):
     printed = [Printed(n, "0", "main", f"line {n}") for n in range(50_000)]
     much = [*EVENTS[:5], Printed(0, "0", "main", "x" * 1_000_000), *printed]
@@ -208,7 +209,7 @@ def test_control_characters_are_not_sent_to_the_terminal(show):
     assert out.splitlines()[1].endswith(f"red{unseen}    next{unseen} end{unseen}2J ⏎ more")
 
 
-@pytest.mark.exhaustive
+@pytest.mark.weekly
 def test_the_command_streams_and_ends_when_its_reader_does(tmp_path):
     lines = (Printed(n, "0", "main", f"line {n} {'x' * 80}") for n in range(30_000))
     path = tmp_path / "long.journal"

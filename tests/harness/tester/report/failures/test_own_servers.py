@@ -128,6 +128,7 @@ def asserted_ticket(*requests, program="serve"):
     return script
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("pause", "marked_clerks"), [(0, {"c0", "c1"}), (1, {"c1"})], ids=["overlapping", "in turn"])
 def test_each_result_that_may_be_wrong_is_marked(report_of, pause, marked_clerks):
     story = report_of(two_tickets("take", pause=pause)).story
@@ -145,6 +146,7 @@ def test_a_session_has_all_its_exchanges_and_the_code_behind_each_answer(report_
     assert [answer.partition(":")[0] for answer in answers] == ["b'fine'", "b'1'", "b'fine'"]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("requests", [["take"], ["take", "take"]], ids=["once", "repeated"])
 def test_the_only_request_has_the_code_that_answered_it_without_the_servers_start(report_of, requests):
     call = report_of(two_tickets(*requests)).causes.brief_chain[0]
@@ -154,12 +156,14 @@ def test_the_only_request_has_the_code_that_answered_it_without_the_servers_star
     assert min(line_numbers) >= 10
 
 
+@pytest.mark.slow
 def test_a_handler_that_runs_in_the_main_thread_has_its_own_name(report_of):
     calls = report_of(two_tickets("take", program="main")).causes.brief_chain
 
     assert [call.name for call in calls if call.host == "0"] == ["handle"]
 
 
+@pytest.mark.slow
 def test_opening_a_connection_is_no_request(report_of):
     story = report_of(two_tickets("take")).story
 

@@ -15,6 +15,8 @@ from tester.report.failures.report import Report
 from tester.report.failures.second_run import second_run
 from tests.harness.tester.report.failures.ticket_roll import Roll
 
+pytestmark = pytest.mark.slow
+
 FAULTY_LINE = "ticket = taken % 2"
 
 ANSWER = f"""\

@@ -29,10 +29,12 @@ def failing(tmp_path):
         yield made
 
 
+@pytest.mark.slow
 def test_two_votes_make_two_leaders(failing):
     assert later_symptoms(failing)[0].startswith("servers 1 and 6 both act as the leader of term 2")
 
 
+@pytest.mark.slow
 def test_the_end_of_a_shortened_run_is_no_symptom(failing):
     run = failing.run
     failing.replace_by(execute(dataclasses.replace(failing.spec, plan=Plan(longest_s=run.clusters[-1].now + 0.0001))))
@@ -40,17 +42,20 @@ def test_the_end_of_a_shortened_run_is_no_symptom(failing):
     assert later_symptoms(failing) == []
 
 
+@pytest.mark.slow
 def test_the_end_after_enough_events_is_no_symptom(failing, monkeypatch):
     monkeypatch.setattr("tester.report.failures.second_run._LATER_EVENTS", 1)
     assert later_symptoms(failing) == []
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("kind", "symptoms"), [(AssertionError, ["too late"]), (TookTooLong, [])])
 def test_the_time_limit_of_the_repetition_is_no_symptom(failing, kind, symptoms):
     failing.test = SimpleNamespace(name=TEST.name, attempt=lambda run: kind("too late"))
     assert later_symptoms(failing) == symptoms
 
 
+@pytest.mark.slow
 def test_only_a_broken_rule_has_symptoms(failing):
     failing.error = AssertionError("no leader")
     assert later_symptoms(failing) == []

@@ -67,6 +67,7 @@ def times(text):
     return re.findall(r"^ {0,3}(\d+\.\d{3}) ", text, re.MULTILINE)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("columns", [80, 110])
 def test_a_report_of_seven_servers_and_a_long_chain_fits_the_width_and_cuts_no_statement(report, columns):
     assert len(report.trace.servers) == 7
@@ -78,6 +79,7 @@ def test_a_report_of_seven_servers_and_a_long_chain_fits_the_width_and_cuts_no_s
         assert "0.871" in times(text)
 
 
+@pytest.mark.slow
 def test_colours_only_add_to_the_text(report):
     report = replace(report, causes=Causes(chain=[LINK], brief_chain=[LINK]))
     plain, coloured = (short_report(report, place="", columns=80, colour=colour) for colour in (False, True))
@@ -103,6 +105,7 @@ def test_the_box_does_not_depend_on_the_encoding_of_stdout(report, monkeypatch):
     assert short_report(report, place="", columns=80) == usual
 
 
+@pytest.mark.slow
 def test_the_story_has_the_events_of_the_verdict_and_the_clue_and_none_of_the_others(report):
     leads = next(span for span in report.trace.roles if span.role == "L")
     without, _ = texts(report)
@@ -147,6 +150,7 @@ def test_a_race_is_a_clue_only_if_its_line_is_shown_or_writes_what_is_shown(repo
     assert ("data race" in short, "data race" in whole) == (is_shown, True)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("field", "variables", "shown"),
     [
@@ -181,6 +185,7 @@ def test_the_box_omits_a_warnings_points_and_a_warning_about_the_verdicts_own_ev
     assert text in whole
 
 
+@pytest.mark.slow
 def test_the_warnings_of_an_earlier_cluster_name_it_and_are_not_in_the_short_report():
     run = Run(1)
     with RaftCluster(run, 1) as first, RaftCluster(run, 1) as second:
@@ -199,6 +204,7 @@ def test_a_finding_that_repeats_the_verdicts_line_is_left_out(report, site, is_s
     assert (finding.text in short, finding.text in whole) == (is_shown, True)
 
 
+@pytest.mark.slow
 def test_only_the_whole_report_and_the_page_have_the_probe_and_the_hash(report):
     report = replace(report, verdict=structs.replace(report.verdict, facts={"probe": "a made-up request"}))
     for cut in (report.probe, report.journal_hash):
@@ -223,6 +229,7 @@ def test_a_clue_stands_in_the_box_and_a_finding_below_it(report):
     assert re.findall(r"(?m)^(│ |)(clue|found): ", short) == [("│ ", "clue"), ("", "found")]
 
 
+@pytest.mark.slow
 def test_a_wrong_result_of_a_store_is_shown_in_operations_also_in_those_after_it():
     report = report_of("test_service_storm", 1)
     trace = report.trace

@@ -86,6 +86,7 @@ def long_run() -> Journal:
     return journal_of([*first, *flood(10, 1990), Saved(2000 * MS, "0", 1), *MIDDLE, *flood(2001, 2000)])
 
 
+@pytest.mark.slow
 def test_beginning_and_end_are_kept_with_a_note_between_them():
     whole = long_run()
     events, kept = list(whole), list(shortened(whole, BYTES))
@@ -102,6 +103,7 @@ def test_beginning_and_end_are_kept_with_a_note_between_them():
     assert [event.at for event in kept] == sorted(event.at for event in kept)
 
 
+@pytest.mark.slow
 def test_what_shows_later_is_kept_from_the_middle():
     kept = list(shortened(long_run(), BYTES))
     assert [event for event in kept if event in MIDDLE] == MIDDLE
@@ -112,6 +114,7 @@ def test_what_shows_later_is_kept_from_the_middle():
     assert trace.calls[0].end == 2000 * MS
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("size", [10_000, 40_000, 100_000])
 @pytest.mark.parametrize("before", [[], long_run()], ids=["calls", "messages and calls"])
 def test_it_has_at_most_the_wanted_size(size, before):
@@ -146,6 +149,7 @@ def stopped(lab, monkeypatch, tmp_path):
     return found, folder.keep(tmp_path, found, "")
 
 
+@pytest.mark.slow
 def test_the_verdict_says_what_the_run_did(stopped):
     _, kept = stopped
     said = re.fullmatch(
@@ -157,6 +161,7 @@ def test_the_verdict_says_what_the_run_did(stopped):
     assert int(said[2].replace(",", "")) > 5000 * float(said[1])
 
 
+@pytest.mark.slow
 def test_a_grading_says_it_of_servers_that_took_the_time(stopped):
     found, _ = stopped
     fault = CodeFault("server 0: the run's servers took more than 300 s of wall time", is_of_the_machine=True)
@@ -164,7 +169,7 @@ def test_a_grading_says_it_of_servers_that_took_the_time(stopped):
     assert Evidence(found.run, CodeFault("a thread died"), "test_flood").verdict.text == "a thread died"
 
 
-@pytest.mark.exhaustive
+@pytest.mark.weekly
 def test_the_events_of_a_verdict_are_numbered_as_in_what_is_kept(stopped, monkeypatch):
     found, _ = stopped
     monkeypatch.setattr(evidence, "_MOST_BYTES", BYTES)
@@ -173,6 +178,7 @@ def test_the_events_of_a_verdict_are_numbered_as_in_what_is_kept(stopped, monkey
     assert [list(late.journal)[order - 1] for order in late.verdict.events] == [whole[-6]]
 
 
+@pytest.mark.slow
 def test_what_is_kept_is_small_and_opens(stopped, tmp_path):
     found, kept = stopped
     whole = found.run.clusters[-1].journal
@@ -186,6 +192,7 @@ def test_what_is_kept_is_small_and_opens(stopped, tmp_path):
     assert "`tester replay --until T` shows any moment" in done.stderr
 
 
+@pytest.mark.slow
 def test_the_page_shows_where_events_are_left_out(open_in_browser, tmp_path):
     trace = read(shortened(long_run(), BYTES))
     write_page(trace, tmp_path / "page.html", title="a run", facts={"note": trace.what_is_left_out})

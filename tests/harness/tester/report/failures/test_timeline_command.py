@@ -10,6 +10,8 @@ from tests.harness.audit.failures import failure_of
 from tests.harness.own_pytest import run_tester
 from tests.harness.solutions import plant_mutant
 
+pytestmark = pytest.mark.slow
+
 COLUMNS = 100
 
 

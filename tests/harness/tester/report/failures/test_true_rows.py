@@ -16,7 +16,10 @@ from tester.judge.trace.source_lines import statements_by_line
 from tester.report.failures.evidence import Evidence
 from tester.report.failures.report import Report
 from tester.report.failures.second_run import second_run
+from tests.harness.marks import weekly
 from tests.harness.solutions import plant_mutant
+
+pytestmark = pytest.mark.slow
 
 CASES = [
     ("acquire-takes-maybe-for-yes", "test_lock_many_clients_unreliable", 1),
@@ -205,9 +208,7 @@ def traced(mutant, test, seed, folder):
     return links, evidence.recording.sources, trace
 
 
-@pytest.mark.matrix(one_in=8)
-@pytest.mark.exhaustive(but=["any-log-wins", "acquire-waits-for-itself", "empty-reduce-writes-nothing"])
-@pytest.mark.parametrize(("mutant", "test", "seed"), CASES, ids=[case[0] for case in CASES])
+@pytest.mark.parametrize(("mutant", "test", "seed"), [*CASES[:3], *weekly(*CASES[3:])], ids=[case[0] for case in CASES])
 def test_each_row_ran_in_that_call_in_that_order_with_those_values(mutant, test, seed, tmp_path):
     links, sources, trace = traced(mutant, test, seed, tmp_path)
     assert any(claimed(row) for link in links for row in link.lines)

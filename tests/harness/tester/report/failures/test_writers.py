@@ -87,6 +87,7 @@ WAITS = {
 }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("make", "wake", "wait"), WAITS.values(), ids=WAITS)
 def test_a_thread_that_waited_is_followed_by_the_one_that_woke_it(causes, make, wake, wait):
     found = causes(WAITER.format(make=make, wake=wake, wait=wait), "ask").brief_chain
@@ -165,27 +166,30 @@ def test_after_a_restart_the_constructors_write_is_shown(causes):
     assert "self.stock, self.visits, self.seen_at = 5, 0, 0.0" in rows(*found)
 
 
+@pytest.mark.slow
 def test_a_lost_field_leads_to_the_call_that_wrote_it_last(failure):
     assert "self._save_locked()" in rows(*(found := failure("installed-snapshot-not-saved")).brief_chain)
     assert "install_snapshot" in names(found.brief_chain)
 
 
+@pytest.mark.slow
 def test_a_submit_that_never_gives_up_shows_the_way_out_of_its_loop(failure):
     assert "if self.killed:" in rows(*failure("submit-waits-for-ever").brief_chain)
 
 
+@pytest.mark.slow
 def test_a_wrong_result_of_submit_leads_to_the_value_that_its_waiter_began_with(failure):
     assert "self.err = Err.OK" in rows(*failure("lost-submits-are-ok").brief_chain)
 
 
-@pytest.mark.exhaustive
+@pytest.mark.weekly
 def test_a_server_that_ignores_a_snapshot_shows_its_reader(failure):
     found = failure("state-of-a-leaders-snapshot-dropped")
     assert any("snapshot" in row for row in rows(*found.brief_chain))
     assert all(line.site.startswith("kvraft/") for link in found.brief_chain for line in link.lines)
 
 
-@pytest.mark.exhaustive
+@pytest.mark.weekly
 def test_the_report_of_a_transaction_folds_the_calls_of_the_replicated_state_machine(failure):
     calls = failure("abort-writes-too").brief_chain
     assert "return _finish(shard, ledger, req)" in [line.text.strip() for call in calls for line in call.lines]

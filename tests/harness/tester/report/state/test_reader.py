@@ -71,7 +71,6 @@ def original(tmp_path_factory):
     return observed(tmp_path_factory.mktemp("original"))
 
 
-@pytest.mark.exhaustive(but=["go-shaped", "one-thread"])
 @pytest.mark.parametrize(
     "design",
     ["go-shaped", "one-thread", "actor", "async", "many-locks", "pre-vote", "pure-step", "batching", "thread-a-peer"],

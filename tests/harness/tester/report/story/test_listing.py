@@ -329,6 +329,7 @@ def test_by_default_the_end_is_listed_after_the_faults_in_force_and_the_lanes_sa
     assert len(story(events, full=True)) > 500
 
 
+@pytest.mark.slow
 def test_printed_lines_do_not_take_the_place_of_events():
     chatter = (Printed(100 + number, str(number % 3), "main", f"line {number}") for number in range(5_000))
     shown = story([*ELECTION[:8], *chatter, *ELECTION[8:], Printed(9_000, "1", "main", "the end")], most=LAST_EVENTS)
@@ -353,6 +354,7 @@ def test_what_the_verdict_names_is_listed_though_it_is_routine_and_the_blamed_ev
 # ------------------------------------------------------------------ real runs, and long ones
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("width", [40, 80, 120])
 def test_it_fits_the_terminal_and_needs_no_colour(width):
     run = Run(3)
@@ -368,6 +370,7 @@ def test_it_fits_the_terminal_and_needs_no_colour(width):
     assert any("leader," in line for line in end)
 
 
+@pytest.mark.slow
 def test_a_service_under_faults_is_drawn_whole_and_in_part():
     run = Run(5)
     cluster = ReplicatedKVCluster(run, 3, reliable=False, max_raft_state=1000)

@@ -35,6 +35,7 @@ def rows_with(story, text):
     return [row for row in story.events if text in row.text]
 
 
+@pytest.mark.slow
 def test_a_wrong_line_leads_to_the_task_that_wrote_its_file(report_of):
     report = report_of("single-value-not-reduced")
 
@@ -43,18 +44,21 @@ def test_a_wrong_line_leads_to_the_task_that_wrote_its_file(report_of):
     assert hosts_that_ran(report, "len(v) == 1") == {rename.host}
 
 
+@pytest.mark.slow
 def test_a_half_written_file_leads_to_its_writer_and_not_only_to_its_reader(report_of):
     report = report_of("map-files-written-in-place")
 
     assert hosts_that_ran(report, 'storage.write(f"map-') - set(report.verdict.hosts)
 
 
+@pytest.mark.slow
 def test_a_job_that_never_ends_shows_the_coordinator(report_of):
     report = report_of("right-to-commit-never-expires")
 
     assert "coordinator" in {call.host for call in report.causes.brief_chain}
 
 
+@pytest.mark.slow
 def test_a_job_that_never_ends_shows_the_task_of_the_worker_that_crashed(report_of):
     report = report_of("search-starts-at-finished-count")
 
@@ -64,6 +68,7 @@ def test_a_job_that_never_ends_shows_the_task_of_the_worker_that_crashed(report_
     assert report.causes.brief_chain[0].host == "coordinator"
 
 
+@pytest.mark.slow
 def test_missing_keys_lead_to_the_reduce_task_that_skipped_an_input(report_of):
     first_call = report_of("reduce-before-maps-end").causes.brief_chain[0]
 
@@ -138,7 +143,7 @@ def test_a_lost_write_leads_to_the_clerk_that_resolved_the_lock(report_of):
     assert [column.title for column in Layout(story, 7).columns if column.is_a_group] == ["group 1", "group 2"]
 
 
-@pytest.mark.exhaustive
+@pytest.mark.weekly
 def test_a_long_wait_shows_the_code_of_the_move_before_it(report_of):
     report = report_of("parallel-installs-share-a-number")
 
@@ -146,7 +151,7 @@ def test_a_long_wait_shows_the_code_of_the_move_before_it(report_of):
     assert hosts_that_ran(report, "max(slot.number")
 
 
-@pytest.mark.exhaustive
+@pytest.mark.weekly
 def test_a_clerk_that_waits_for_a_key_is_shown_the_transaction_that_holds_it(report_of):
     report = report_of("locks-wait-for-their-owner")
 
@@ -196,6 +201,7 @@ def test_two_configurations_in_one_value_are_both_found():
     assert configurations_in("[4,[1],{}]") == []
 
 
+@pytest.mark.slow
 def test_a_request_of_a_server_to_itself_says_so_and_sets_its_answer_apart(report_of):
     layout = Layout(report_of("coordinator-snapshot-misses-decisions").story, 5)
 

@@ -167,6 +167,7 @@ print(*(event.text for event in listing_of(read(events)).events), start, sep="\\
 """
 
 
+@pytest.mark.slow
 def test_the_fault_of_the_worked_example_reaches_the_timeline_and_the_story(tmp_path):
     for name in _PATCHED:
         (tmp_path / name).parent.mkdir(parents=True)

@@ -237,6 +237,7 @@ def test_long_ids_are_shortened_before_the_request_beside_them_is():
 # -------------------------------------------------------------- sizes
 
 
+@pytest.mark.slow
 def test_a_typical_run_is_a_small_page():
     run = Run(1)
     with ReplicatedKVCluster(run, 5) as cluster:
@@ -250,6 +251,7 @@ def test_a_typical_run_is_a_small_page():
     assert len(text) < 100_000 + 40 * trace.events
 
 
+@pytest.mark.slow
 def test_a_long_run_is_a_page_of_a_few_megabytes():
     trace = synthetic(100_000)
     assert len(page_html(trace, title="a long run")) < 5_000_000

@@ -29,6 +29,8 @@ from tests.harness.journals import MS, sent
 from tests.harness.pages import HOSTILE, IN_LIGHT_AND_DARK, chart_texts, settle
 from tests.harness.tester.report.timeline.runs_for_pages import OPERATIONS, journal, lasting, synthetic
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.fixture
 def show(open_in_browser, tmp_path) -> Any:
@@ -97,7 +99,7 @@ def test_a_browser_shows_the_verdict_and_opens_before_it(show):
     assert "I lead" in page.locator("#printed").inner_text()
 
 
-@pytest.mark.exhaustive
+@pytest.mark.weekly
 def test_pointing_at_a_message_shows_its_fields_and_its_reply(show):
     page = show(read(journal()))
     shown = hover(page, "2 → 0  append 1, term 1")
@@ -156,7 +158,6 @@ def test_the_state_at_the_cursor_is_that_of_its_time(show):
     ]
 
 
-@pytest.mark.slow
 def test_without_a_recording_the_chart_speaks_of_messages(show):
     page = show(read(journal()), "#t=0.19")
     visible_text = " ".join([page.locator("body").inner_text(), *(label.text for label in chart_texts(page))])
@@ -167,7 +168,6 @@ def test_without_a_recording_the_chart_speaks_of_messages(show):
     assert page.locator("#logs .committed").count() == 0
 
 
-@pytest.mark.slow
 def test_with_a_recording_no_guess_fills_in_what_is_unknown(show):
     trace = read(journal())
     trace.states = [
@@ -199,7 +199,6 @@ COUNT_HEADS = """() => {
 }"""
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("arrivals", "is_unread", "heads"),
     [(1, False, 2), (1, True, 1), (0, False, 1), (2, False, 2)],
@@ -267,7 +266,7 @@ def test_search_finds_texts_fields_and_operations(show):
     assert page.locator("#hits").inner_text() == "2 of 2"
 
 
-@pytest.mark.exhaustive
+@pytest.mark.weekly
 def test_filters_and_lanes_hide(show):
     page = show(read(journal()))
     assert page.locator("#in-view").inner_text().endswith("8 messages in view")
@@ -289,7 +288,7 @@ def test_filters_and_lanes_hide(show):
     assert " 0 messages" in page.locator("#in-view").inner_text()
 
 
-@pytest.mark.exhaustive
+@pytest.mark.weekly
 @IN_LIGHT_AND_DARK
 def test_intervals_are_bars_that_say_how_long_they_were(show):
     page = show(read(lasting()), "#t=0.25&from=0.19&to=0.25")
@@ -336,7 +335,7 @@ def test_the_page_opens_on_the_last_moments_that_can_be_read(show):
     assert page.locator("#in-view").inner_text().startswith("5.2 s")
 
 
-@pytest.mark.exhaustive
+@pytest.mark.weekly
 def test_intervals_are_found_filtered_stepped_to_and_listed(show):
     page = show(read(lasting()), "#t=0.2&server=2")
     page.locator("#search").fill("INDEX 2")

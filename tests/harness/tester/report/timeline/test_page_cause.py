@@ -31,6 +31,8 @@ from tests.harness.pages import HOSTILE, chart_texts, data_of, overlaps, settle
 from tests.harness.solutions import plant_mutant
 from tests.harness.tester.report.timeline.runs_for_pages import journal, lasting
 
+pytestmark = pytest.mark.slow
+
 WIDTHS = 1300, 420
 SOURCE = """\
 class Raft:
@@ -157,7 +159,7 @@ def test_findings_and_races_lead_to_their_lines(show):
     assert page.locator("#code-of").inner_text() == "server 2 writes Raft.log"
 
 
-@pytest.mark.exhaustive
+@pytest.mark.weekly
 @pytest.mark.parametrize(("later", "start"), [(300, "✗"), (2000, "◂")], ids=["in view", "at the edge"])
 def test_a_named_event_long_before_the_verdict_is_labelled(show, later, start):
     page = show([*journal(), *(Printed((300 + n) * MS, "1", "main", "tick") for n in range(later))])

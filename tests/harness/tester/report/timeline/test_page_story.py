@@ -27,6 +27,8 @@ from tests.harness.released.releases import WITH_SAMPLES, unpack
 from tests.harness.solutions import plant_mutant
 from tests.harness.tester.report.timeline.runs_for_pages import journal
 
+pytestmark = pytest.mark.slow
+
 LAPTOP = {"width": 1366, "height": 768}
 VOTE = 9
 """The number of server 0's vote in `journal()`."""
@@ -167,7 +169,6 @@ def test_the_clues_of_the_terminals_box_stand_below_the_verdict(show, tmp_path):
     assert is_in_view(page, "#clues p")
 
 
-@pytest.mark.slow
 def test_a_race_that_is_the_terminals_best_clue_is_not_folded_away(show, tmp_path):
     with failure_of(plant_mutant("vote-without-lock", tmp_path / "code"), *CATCHES["vote-without-lock"]) as failure:
         report = replace(failure.report, remarks=[remark for remark in failure.report.remarks if not remark.events])

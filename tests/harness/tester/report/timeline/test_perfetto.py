@@ -47,6 +47,7 @@ def traced(request) -> Journal:
     return TRACED[request.param]()
 
 
+@pytest.mark.slow
 def test_the_trace_keeps_the_rules_of_the_format(traced):
     events = trace_events(read(traced), verdict=ASSERTION.broken("it broke"))
     for event in events:
@@ -108,6 +109,7 @@ def check_arrows_are_paired(events: list[dict[str, Any]]) -> None:
         assert begin["ts"] <= end["ts"]
 
 
+@pytest.mark.slow
 def test_there_is_an_arrow_for_every_arrival_and_a_reason_for_every_loss(traced):
     run_trace = read(traced)
     events = trace_events(run_trace)
@@ -123,6 +125,7 @@ def test_there_is_an_arrow_for_every_arrival_and_a_reason_for_every_loss(traced)
     }
 
 
+@pytest.mark.slow
 @given(st.integers(0, 2**51))
 def test_times_are_exact_to_the_nanosecond(time):
     assert ns(_microseconds(time)) == time
@@ -306,7 +309,7 @@ def joined(events: list[dict[str, Any]]) -> list[tuple[str, int, str, int]]:
     return found
 
 
-@pytest.mark.exhaustive
+@pytest.mark.weekly
 @pytest.mark.parametrize("name", ["small", "raft", "store"])
 def test_perfetto_reads_the_trace_as_it_is_meant(perfetto, name):
     run_trace = read(TRACED[name]())

@@ -26,6 +26,7 @@ def drawn(report):
     return "\n".join(line.plain.rstrip() for line in report.picture.fitted())
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("mutant", ["older-term-committed", "cut-by-every-append", "back-by-one"])
 def test_the_default_report_has_the_picture(mutant, tmp_path):
     with failure_of(plant_mutant(mutant, tmp_path), *CATCHES[mutant]) as failure:
@@ -34,8 +35,7 @@ def test_the_default_report_has_the_picture(mutant, tmp_path):
     assert drawn(report) in "\n".join(map(str.rstrip, short_report(report, place="", columns=80).splitlines()))
 
 
-@pytest.mark.matrix
-@pytest.mark.exhaustive
+@pytest.mark.weekly
 @pytest.mark.parametrize("mutant", sample(20))
 def test_a_picture_fits_into_80_columns(mutant, tmp_path):
     with failed(mutant, tmp_path) as evidence:
@@ -50,6 +50,7 @@ def test_a_note_is_wrapped_at_the_terminals_width_but_not_between_a_time_and_its
     assert [line.plain[4:] for line in picture.fitted(width)] == notes
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("mutant", ["cut-by-every-append", "get-in-two-looks"])
 def test_the_first_view_on_a_laptop_has_the_story_and_the_whole_picture(mutant, open_in_browser, tmp_path):
     with failed(mutant, tmp_path) as evidence:

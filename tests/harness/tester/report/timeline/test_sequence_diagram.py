@@ -65,6 +65,7 @@ def test_only_the_first_call_has_the_colour_of_the_cause():
     assert cyan_texts == ["[1] write 1"]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("draw", [diagram_lines, listing_lines])
 @pytest.mark.parametrize("width", [40, 62, 80, 120])
 def test_every_word_is_drawn_and_no_line_is_too_long(width, draw):

@@ -14,6 +14,8 @@ from tests.harness.own_pytest import run_tester
 from tests.harness.solutions import plant_mutant
 from tests.safe_changes.of_raft import RAFT
 
+pytestmark = pytest.mark.slow
+
 ECHOES = "stale-refusal-echoes-the-term"
 """A safe change that breaks the advice `tells-its-term`, already in the dialogue of seed 1."""
 
@@ -64,7 +66,7 @@ def test_a_short_log_in_a_vote_request_leads_to_evidence_of_lost_entries(mutant,
     assert list(search.advice) == ["offers-its-log"]
 
 
-@pytest.mark.exhaustive
+@pytest.mark.weekly
 def test_a_harmful_mistake_is_reported_before_the_advice_and_replays(tmp_path):
     solution = changed(RAFT.write([ECHOES], tmp_path), ") and up_to_date:", "):")
     code, printed = run_tester("dialogues", "2B", "--seed=1", "--no-shrink", f"--solution={solution}")
@@ -73,7 +75,7 @@ def test_a_harmful_mistake_is_reported_before_the_advice_and_replays(tmp_path):
     assert "rule  up-to-date:" in run_tester(*shlex.split(re.search(r"replay  tester (.*)", printed)[1]))[1]
 
 
-@pytest.mark.exhaustive
+@pytest.mark.weekly
 def test_each_broken_rule_of_advice_is_explained_if_nothing_worse_is_found(tmp_path):
     solution = RAFT.write([ECHOES, "no-repeated-vote"], tmp_path)
     code, printed = run_tester("dialogues", "2A", "--seed=1", "--runs=20", "--no-shrink", f"--solution={solution}")

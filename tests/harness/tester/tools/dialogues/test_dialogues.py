@@ -53,6 +53,7 @@ def test_a_field_is_filled_in_only_if_the_examples_determine_it():
     assert Form.learn([(message, {"a": 0}) for message, _ in examples], ["term"]).unexplained == ["next"]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("mutant", "part", "rule"),
     [
@@ -77,6 +78,7 @@ def test_a_mutant_breaks_its_rule_and_the_line_is_named(mutant, part, rule, tmp_
     assert bool(finding.code) == (rule != "applied-in-time")
 
 
+@pytest.mark.slow
 def test_a_verdict_does_not_state_the_expected_log_as_a_fact(tmp_path):
     """This server's request does describe its log, but an outdated request has shortened that log."""
     search = Search(Options(solution=plant_mutant("cut-by-every-append", tmp_path)), "2B")
@@ -86,6 +88,7 @@ def test_a_verdict_does_not_state_the_expected_log_as_a_fact(tmp_path):
     golden(search.play(1, script, stops_at="offers-its-log").verdict.text)
 
 
+@pytest.mark.slow
 def test_a_handler_that_hangs_is_blamed_though_the_peers_owe_answers_too(tmp_path):
     grant = "granted = self._grant_vote_locked(args)"
     solution = changed_reference(tmp_path, grant, "granted = self.mu.release() or threading.Event().wait()")
@@ -102,8 +105,7 @@ def test_a_handler_that_hangs_is_blamed_though_the_peers_owe_answers_too(tmp_pat
     assert verdict.hosts == ("0",)
 
 
-@pytest.mark.matrix
-@pytest.mark.exhaustive(but=["reference", "actor", "async", "habits-from-go", "vote-with-entries"])
+@pytest.mark.slow
 @pytest.mark.parametrize("name", RAFTS)
 def test_a_correct_design_is_not_accused(name, tmp_path):
     search = Search(Options(solution=plant(RAFTS[name], tmp_path)), "2D")
@@ -127,6 +129,7 @@ def test_the_command_reports_a_violation_with_its_code_and_a_replay_command(tmp_
         assert part in printed
 
 
+@pytest.mark.slow
 def test_a_field_that_cannot_be_learned_is_named(tmp_path):
     code, printed = run_tester(
         "dialogues", "--runs=1", "--seed=1", f"--solution={RAFTS['actor'].plant(ROOT, tmp_path)}"
@@ -135,6 +138,7 @@ def test_a_field_that_cannot_be_learned_is_named(tmp_path):
     assert "is_next" in printed
 
 
+@pytest.mark.slow
 def test_a_hunt_begins_with_dialogues_and_their_report_replays(tmp_path, monkeypatch):
     grant = "granted = self._grant_vote_locked(args)"
     old_vote = f"old = self.voted_for; {grant} or (old, self.current_term) == (args.candidate_id, args.term)"
@@ -148,6 +152,7 @@ def test_a_hunt_begins_with_dialogues_and_their_report_replays(tmp_path, monkeyp
     assert report in again
 
 
+@pytest.mark.slow
 def test_a_hunt_can_do_without_dialogues():
     code, printed = run_tester("hunt", "2A", "--seed", "1", "--seconds", "0.01", "--no-dialogues")
     assert (code, "dialogue" in printed) == (0, False)
@@ -158,6 +163,7 @@ def test_a_bad_argument_is_a_usage_error(arguments):
     assert run_tester("dialogues", *arguments.split())[0] == 2
 
 
+@pytest.mark.slow
 def test_dialogues_without_any_exchange_do_not_pass(tmp_path):
     """Its candidate is readable, but the test knows no reply, since no handler has the paper's name."""
     solution = changed_reference(tmp_path, "def request_vote(", "def on_request_vote(")
@@ -169,6 +175,7 @@ def test_dialogues_without_any_exchange_do_not_pass(tmp_path):
     golden(printed.splitlines()[-1])
 
 
+@pytest.mark.slow
 def test_the_contrast_with_passing_dialogues_points_at_the_faulty_condition(tmp_path):
     search = Search(Options(solution=plant_mutant("double-vote", tmp_path)), "2A")
     found = search.compare(search.shrink(search.find(1, 20)))

@@ -13,10 +13,13 @@ from tester.clusters.run import Options
 from tester.tools.dialogues.report import report
 from tester.tools.dialogues.script import Script, Step, draw_script
 from tester.tools.dialogues.search import Search
+from tests.harness.marks import weekly
 from tests.harness.solutions import NOT_OF_THE_LAB
 from tests.harness.verdicts import golden
 from tests.safe_changes.family import Change
 from tests.safe_changes.of_raft import RAFT
+
+pytestmark = pytest.mark.slow
 
 PAIRS = ["+".join(pair) for pair in RAFT.pairs(4, seed=1)]
 SAMPLE = [
@@ -44,9 +47,7 @@ def script(*steps: Step) -> Script:
     return Script(steps, first_term=300)
 
 
-@pytest.mark.matrix
-@pytest.mark.exhaustive(but=SAMPLE)
-@pytest.mark.parametrize("changes", [*RAFT.changes, *PAIRS])
+@pytest.mark.parametrize("changes", [*SAMPLE, *weekly(*(name for name in RAFT.changes if name not in SAMPLE))])
 def test_a_raft_that_is_safe_by_construction_breaks_no_safety_rule(changes, tmp_path):
     search = search_with(tmp_path, *changes.split("+"))
     findings = [finding for seed in range(1, 26) if (finding := search.play(seed, draw_script(seed)))]

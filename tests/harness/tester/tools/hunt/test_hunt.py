@@ -106,6 +106,7 @@ def hunt_2a(options, strategy=Seeds):
     return hunt
 
 
+@pytest.mark.slow
 def test_the_same_seed_finds_the_same_run(tmp_path):
     options = Options(solution=plant_mutant("double-vote", tmp_path))
     first, second = (hunt_2a(options) for _ in range(2))
@@ -114,6 +115,7 @@ def test_the_same_seed_finds_the_same_run(tmp_path):
     assert replace(first.finding[1], cpu_s=0) == replace(second.finding[1], cpu_s=0)
 
 
+@pytest.mark.slow
 def test_one_placed_fault_shows_a_double_vote(tmp_path):
     options = Options(solution=plant_mutant("double-vote", tmp_path))
     hunt = hunt_2a(options, strategy=lambda *given: Placements(*given, 1))
@@ -121,6 +123,7 @@ def test_one_placed_fault_shows_a_double_vote(tmp_path):
     assert (faults_of(trial), outcome.verdict.rule) == (1, "one-vote")
 
 
+@pytest.mark.slow
 def test_without_parts_only_those_are_hunted_that_are_written(tmp_path, monkeypatch):
     start = "        with self.mu:\n"
     source = (ROOT / "raft" / "raft.py").read_text()
@@ -134,6 +137,7 @@ def test_without_parts_only_those_are_hunted_that_are_written(tmp_path, monkeypa
     assert "not implemented yet: parts 2B, 2C and 2D\n" in printed
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("arguments", "said"),
     [
@@ -229,8 +233,9 @@ def assert_replays(pytester, printed):
 
 
 @pytest.mark.smoke("tester hunt")
-@pytest.mark.slow(but=[""])
-@pytest.mark.parametrize("more", ["", "--no-shrink", "-n 2"])
+@pytest.mark.parametrize(
+    "more", ["", *(pytest.param(more, marks=pytest.mark.slow) for more in ("--no-shrink", "-n 2"))]
+)
 def test_a_finding_is_reported_with_a_command_that_replays_it(project, pytester, more):
     project(tries=1, faults=("disconnect",))
     code, printed = run_tester("hunt", "--seed", "1", *more.split())
@@ -240,6 +245,7 @@ def test_a_finding_is_reported_with_a_command_that_replays_it(project, pytester,
     assert_replays(pytester, printed)
 
 
+@pytest.mark.slow
 def test_without_a_finding_the_lines_that_never_ran_are_listed(project, monkeypatch):
     charge_each_run(monkeypatch, cpu_s=0.025)
     project(tries=1000)
@@ -249,6 +255,7 @@ def test_without_a_finding_the_lines_that_never_ran_are_listed(project, monkeypa
     assert re.findall(r"^    (\S+) +in (\S+)$", printed, re.MULTILINE) == [(f"shelves.py:{line}", "Shelf.put")]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("more", ["", "--no-shrink"])
 @pytest.mark.parametrize("needed", [1, 2])
 def test_a_mistake_is_found_with_as_many_faults_as_it_needs(project, pytester, needed, more):
@@ -262,6 +269,7 @@ def test_a_mistake_is_found_with_as_many_faults_as_it_needs(project, pytester, n
         assert printed.count("put to server 0, is lost") == needed
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("faults", "most", "more", "counts"),
     [
@@ -280,6 +288,7 @@ def test_the_number_of_runs_is_that_of_the_placements(project, faults, most, mor
     assert "\nsearch complete" in printed
 
 
+@pytest.mark.slow
 def test_a_search_that_the_budget_ends_says_so(project):
     project(tries=1000)
     code, printed = run_tester("hunt", "--seed", "1", "--exhaustive", "30", "--seconds", "0.3")
@@ -311,6 +320,7 @@ def listed_warnings(printed):
     return [(text, shlex.split(command)) for text, command in found]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("more", ["test_initial_election", "2A --exhaustive 0"])
 def test_a_breach_ends_no_hunt_and_is_listed_with_a_command(falling_index, pytester, more, monkeypatch):
     charge_each_run(monkeypatch, cpu_s=0.025)
@@ -320,6 +330,7 @@ def test_a_breach_ends_no_hunt_and_is_listed_with_a_command(falling_index, pytes
     assert text in run_in_process(pytester, *command).stdout.str()
 
 
+@pytest.mark.slow
 def test_a_hunt_names_a_vote_request_that_convicts_nobody_and_aims_at_it(pytester, monkeypatch):
     charge_each_run(monkeypatch, cpu_s=1)  # the budget buys two runs on any machine
     [design] = [design for design in correct_designs.load_all(ROOT) if design.name == "late-vote-requests"]
@@ -330,12 +341,14 @@ def test_a_hunt_names_a_vote_request_that_convicts_nobody_and_aims_at_it(pyteste
     assert "tried to turn this warning into a failure" in printed
 
 
+@pytest.mark.slow
 def test_a_hunt_can_ignore_breaches(falling_index):
     arguments = "--solution", falling_index, "--seed", "1", "--seconds", "0.3", "--no-watch"
     code, printed = run_tester("hunt", "test_initial_election", *arguments)
     assert (code, listed_warnings(printed)) == (0, [])
 
 
+@pytest.mark.slow
 def test_a_shrunk_run_can_end_at_a_breach(falling_index, run_pytest, tmp_path):
     ShrunkRun("test_initial_election", 1, {}, breaches_fail=True).save(file := tmp_path / "run.json")
     result = run_pytest("-k", "test_initial_election", "--shrunk", str(file), "--solution", falling_index)
@@ -393,6 +406,7 @@ def test_counter(own_cluster, lab_run):
 """
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("more", ["", "--no-shrink"])
 def test_aimed_faults_turn_a_breach_into_a_failure_that_replays(pytester, more):
     pytester.makepyfile(briefly_wrong=BRIEFLY_WRONG, test_counter=TEST_OF_BRIEFLY_WRONG)
@@ -402,11 +416,13 @@ def test_aimed_faults_turn_a_breach_into_a_failure_that_replays(pytester, more):
     assert_replays(pytester, printed)
 
 
+@pytest.mark.slow
 def test_pytest_warns_once_of_a_line_that_breaches_in_many_runs(falling_index, run_pytest):
     result = run_pytest("-k", "test_initial_election", "--runs", "3", "--solution", falling_index)
     result.assert_outcomes(passed=3, warnings=1)
 
 
+@pytest.mark.slow
 def test_an_error_of_the_harness_is_no_finding(project, pytester):
     project(tries=1)
     (pytester.path / "test_shelves.py").write_text(
@@ -419,6 +435,7 @@ def test_an_error_of_the_harness_is_no_finding(project, pytester):
     assert "found after" not in printed
 
 
+@pytest.mark.slow
 def test_busy_workers_end_when_the_hunt_is_killed(tmp_path):
     with socket.create_server(("127.0.0.1", 0)) as listener:
         listener.settimeout(120)
@@ -438,6 +455,7 @@ def test_busy_workers_end_when_the_hunt_is_killed(tmp_path):
             assert worker.recv(1) == b""
 
 
+@pytest.mark.slow
 def test_lines_that_never_ran_begin_with_the_hunted_package():
     every_second = range(0, len(Options(covers=True).coverage()), 2)
     packages = [each.file.partition("/")[0] for each in never_ran(Options(), {None: every_second}, ["6A"])]

@@ -49,6 +49,7 @@ def repeated(pytester, label, printed, *more):
     return run_in_process(pytester, *shlex.split(re.search(rf"{label} +pytest (.*)", printed)[1]), *more)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("variable", "more"), [("self.sold", "--shrink"), ("sold", "--no-shrink")])
 def test_stalls_at_the_racing_line_make_a_failure_that_replays(pytester, variable, more):
     pytester.makepyfile(tickets=TICKETS.format(variable=variable), test_tickets=TEST.format(least=2))
@@ -59,6 +60,7 @@ def test_stalls_at_the_racing_line_make_a_failure_that_replays(pytester, variabl
     assert f"hash {digest}" in repeated(pytester, "replay", printed, "-v").stdout.str()
 
 
+@pytest.mark.slow
 def test_a_race_without_harm_is_listed_once_with_a_command(pytester):
     pytester.makepyfile(tickets=TICKETS.format(variable="self.sold"), test_tickets=TEST.format(least=1))
     code, printed = run_tester("hunt", "--seed", "1", "--seconds", "0.5")
@@ -79,6 +81,7 @@ def test_the_detector_gets_few_runs_but_the_one_with_a_rare_branch():
     assert 5 < len(checked) < 20
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("schedule", ["uniform", "pct"])
 def test_the_recorded_decisions_repeat_a_run_with_a_stalled_line(schedule):
     def made(plan):

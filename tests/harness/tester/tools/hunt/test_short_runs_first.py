@@ -70,6 +70,7 @@ def test_the_hunt_goes_on_without_a_test_that_has_lent_or_borrowed(skipped):
     assert min(runs.values()) > 2
 
 
+@pytest.mark.slow
 def test_the_race_detector_joins_later_and_catches_up():
     early, plain = ([each.detects_races for each in trials(costs_of(part), 1000)] for part in ("5A", "2B"))
     assert plain.index(True) == 0

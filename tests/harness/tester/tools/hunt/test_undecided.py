@@ -87,7 +87,7 @@ def hunt_in(pytester):
     return hunt_in
 
 
-@pytest.mark.exhaustive(but=["1"])
+@pytest.mark.slow
 @pytest.mark.parametrize("processes", ["1", "2"])
 def test_a_failure_is_found_after_an_undecided_run(hunt_in, processes, monkeypatch):
     charge_each_run(monkeypatch, cpu_s=0.25)
@@ -97,6 +97,7 @@ def test_a_failure_is_found_after_an_undecided_run(hunt_in, processes, monkeypat
     assert re.search(r"undecided: [12] runs? of test_counter", printed)
 
 
+@pytest.mark.slow
 def test_the_result_counts_undecided_runs_and_says_how_to_decide_them(hunt_in, pytester, monkeypatch):
     charge_each_run(monkeypatch, cpu_s=0.25)  # the hunt gets past the two hard runs on any machine
     code, printed = hunt_in("lab_run.seed in (1, 2)", "--seconds", "1.5", timeout=0.2)
@@ -107,6 +108,7 @@ def test_the_result_counts_undecided_runs_and_says_how_to_decide_them(hunt_in, p
     assert "cannot tell whether the history is linearizable" in replay.stdout.str()
 
 
+@pytest.mark.slow
 def test_a_hunt_that_decides_nothing_does_not_succeed(hunt_in):
     code, printed = hunt_in("True", "--seconds", "0.3")
     assert code == 2, printed

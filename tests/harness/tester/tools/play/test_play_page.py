@@ -46,7 +46,7 @@ def run_pytest(folder, *arguments):
     return subprocess.run(command, cwd=folder, capture_output=True, text=True, check=False)
 
 
-@pytest.mark.exhaustive
+@pytest.mark.weekly
 def test_figure_8_is_played_by_clicks_and_saved_as_a_test(browser, tmp_path):
     solution = plant_mutant("older-term-committed", tmp_path / "planted")
     page, complaints, asked = browser.new_page(viewport={"width": 1400, "height": 900}), [], set()
@@ -122,6 +122,7 @@ def test_figure_8_is_played_by_clicks_and_saved_as_a_test(browser, tmp_path):
     assert (on_the_reference.returncode, "warning" in on_the_reference.stdout) == (0, False), on_the_reference.stdout
 
 
+@pytest.mark.slow
 def test_a_kept_failure_opens_and_what_is_done_there_is_saved(tmp_path):
     solution = f"--solution={plant_mutant('double-vote', tmp_path / 'planted')}"
     test = f"{ROOT}/tests/labs/test_2a_election.py::test_many_elections"

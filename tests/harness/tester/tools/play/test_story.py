@@ -51,6 +51,7 @@ def to_the_end(session):
         yield logs(session)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("steps", "fates"),
     [
@@ -85,6 +86,7 @@ def test_a_step_that_does_not_apply_is_left_out_with_a_warning(play):
     assert len(story.cluster.coordinator.warnings) == 3
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "wrong", [step("crash", 3), step("crash"), step("wait", -1), step("put", "k", "v"), step("_take_over")], ids=str
 )
@@ -97,6 +99,7 @@ def test_a_wrong_step_is_refused_and_the_story_goes_on(play, wrong):
     assert [each.name for _, each in session.steps] == ["wait"]
 
 
+@pytest.mark.slow
 def test_going_back_and_running_on_repeats_the_run_and_a_step_begins_a_branch(play):
     session = play()
     for each in (step("elect", 2), step("submit", 2, "a"), step("wait", 0.0123), step("crash", 1)):
@@ -115,6 +118,7 @@ def test_going_back_and_running_on_repeats_the_run_and_a_step_begins_a_branch(pl
     assert (roles(session), logs(session)) == ("L1 F1 F1", ["", "", ""])
 
 
+@pytest.mark.slow
 def test_a_store_takes_puts_and_gets(play):
     session = play(store=True)
     for each in (step("elect", 0), step("put", "k", "v"), step("wait", 0.3), step("get", "k"), step("wait", 0.3)):
@@ -122,6 +126,7 @@ def test_a_store_takes_puts_and_gets(play):
     assert session.story.cluster.clerks.history[-1].output.value == "v"
 
 
+@pytest.mark.slow
 def test_after_an_edit_the_same_steps_are_taken_on_the_new_code(play, tmp_path):
     solution = plant_mutant("older-term-committed", tmp_path)
     session = play(solution)
@@ -147,8 +152,7 @@ WITHOUT_ROLES = "one-thread", "pre-vote", "pre-vote-as-a-flag", "preferred-leade
 """Designs that only record whether they lead. That field is found once there has been a leader."""
 
 
-@pytest.mark.matrix(one_in=8)
-@pytest.mark.exhaustive(but=["reference"])
+@pytest.mark.weekly
 @pytest.mark.parametrize("design", RAFTS)
 def test_the_scenes_show_the_papers_figures_on_every_correct_raft(play, tmp_path, monkeypatch, design):
     """Recording the code takes most of the time. The two long scenes are recorded and drawn only on the reference."""
@@ -169,6 +173,7 @@ def test_the_scenes_show_the_papers_figures_on_every_correct_raft(play, tmp_path
     assert [note.host for note in snapshots] == ["2"]
 
 
+@pytest.mark.slow
 def test_with_a_no_op_the_scene_of_figure_8_keeps_the_old_entry(play, tmp_path, monkeypatch):
     monkeypatch.setattr("tester.tools.play.session.Stretch", lambda *_: None)
     session = play(plant(next(each for each in load_all(ROOT) if each.name == "no-op"), tmp_path))
@@ -177,6 +182,7 @@ def test_with_a_no_op_the_scene_of_figure_8_keeps_the_old_entry(play, tmp_path, 
     assert session.verdict is None
 
 
+@pytest.mark.slow
 def test_a_test_goes_on_to_its_verdict_unless_a_step_takes_over(tmp_path):
     run, test = Run(2, Options(solution=plant_mutant("double-vote", tmp_path))), graded_test("test_many_elections")
     with contextlib.closing(

@@ -105,7 +105,7 @@ def test_a_seed_that_passes_says_so_and_is_kept(replay, tmp_path):
     assert (folder / "timeline.html").exists()
 
 
-@pytest.mark.exhaustive
+@pytest.mark.weekly
 def test_a_run_without_end_is_stopped_as_under_pytest(replay, tmp_path):
     (tmp_path / "pytest.ini").write_text("[pytest]\ntimeout = 2\n")
     code, text = replay("test_lab.py::test_endless", "--seed", "7", own_process=True)
@@ -113,12 +113,14 @@ def test_a_run_without_end_is_stopped_as_under_pytest(replay, tmp_path):
     assert "the test took more than 2 s of real time" in flattened(text)
 
 
+@pytest.mark.slow
 def test_a_graded_test_is_found_by_its_name_and_is_the_same_run_in_both_worlds(replay):
     _, threads = replay("test_initial_election", "--seed", "7")
     _, processes = replay("test_initial_election", "--seed", "7", "--servers", "processes")
     assert hash_in(threads) == hash_in(processes)
 
 
+@pytest.mark.slow
 def test_a_run_that_fails_prints_its_report_and_keeps_its_page(replay, tmp_path):
     code, text = replay("test_lab.py::test_fails", "--seed", "7", "-v", "--until", "90")
     assert code == 1
@@ -159,6 +161,7 @@ def test_a_mistake_is_told(tmp_path, monkeypatch, arguments, expected):
         CliRunner().invoke(app, ["replay", *arguments], catch_exceptions=False)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("arguments", "expected"),
     [
@@ -177,6 +180,7 @@ def test_a_mistake_that_only_the_run_shows_has_exit_code_2(replay, arguments, ex
 # ------------------------------------------------------------------ --until
 
 
+@pytest.mark.slow
 def test_until_shows_every_server_as_its_messages_tell_and_asks_it_nothing(replay):
     code, text = replay(SHORT, "--seed", "7", "--until", "0.6")
     assert code == 0
@@ -190,6 +194,7 @@ def test_until_shows_every_server_as_its_messages_tell_and_asks_it_nothing(repla
     assert "passes" not in text
 
 
+@pytest.mark.slow
 def test_until_an_instant_that_the_run_does_not_live_to_see(replay):
     code, text = replay(SHORT, "--seed", "7", "--until", "90")
     assert code == 0
@@ -222,6 +227,7 @@ def test_threads_are_shown_with_the_locks_they_hold(lab):
 # ------------------------------------------------------------------ --break
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("breaks", "commands"),
     [
@@ -245,6 +251,7 @@ def test_looking_does_not_change_the_run(replay, breaks, commands):
     assert "not reached" not in text
 
 
+@pytest.mark.slow
 def test_the_prompt_is_in_the_code_under_test_at_that_instant(replay):
     _, text = replay(
         SHORT,
@@ -265,6 +272,7 @@ def test_the_prompt_is_in_the_code_under_test_at_that_instant(replay):
     assert set(re.findall(r"(\S+\.py)\(\d+\)", text)) == {str(RAFT)}, "w shows no frame of the simulator"
 
 
+@pytest.mark.slow
 def test_what_would_wait_at_the_prompt_is_refused(replay):
     line = line_of("granted = self._grant_vote_locked(args)")
     where = f"server=2,line=raft/raft.py:{line}"
@@ -281,6 +289,7 @@ def test_what_would_wait_at_the_prompt_is_refused(replay):
     assert "passes" in text
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "commands", ["q\n", "", "n\nn\nq\n", "b raft/raft.py:15\nexit\n"], ids=["q", "eof", "n-q", "exit"]
 )
@@ -292,12 +301,14 @@ def test_quitting_ends_the_run_without_a_traceback(replay, commands):
     assert "passes" not in text
 
 
+@pytest.mark.slow
 def test_a_client_is_a_place_to_break_in(replay):
     _, text = replay("test_linearizable", "--seed", "1", "--break", "server=c1,time=1", commands="w\nq\n")
     assert re.search(r"clerk 1 at 1\.\d+ s, the test's call of \w+", text)
     assert "kvraft/clerk.py" in text
 
 
+@pytest.mark.slow
 def test_breaks_that_are_not_reached_are_told(replay):
     code, text = replay(SHORT, "--seed", "7", "--break", "server=2,time=50", "--break", "server=9,time=0")
     assert code == 0
@@ -305,6 +316,7 @@ def test_breaks_that_are_not_reached_are_told(replay):
     assert re.search(r"not reached: server 2 from 50 s on; the run ended at 1\.\d+ s", text)
 
 
+@pytest.mark.slow
 def test_a_failing_run_stops_once_at_each_break_and_fails_as_it_does(replay, tmp_path):
     """The report repeats the run to find later symptoms. That must not happen under pdb."""
     plant_mutant("double-vote", tmp_path / "solution")
@@ -350,6 +362,7 @@ def test_breaks_are_read(text, server, expected):
 # ------------------------------------------------------------------ one server
 
 
+@pytest.mark.slow
 def test_one_server_alone_does_the_same_again_and_says_what(replay):
     first = replay(SHORT, "--seed", "7", "--server", "0")
     assert first[0] == 0
@@ -363,6 +376,7 @@ def test_one_server_alone_does_the_same_again_and_says_what(replay):
     assert re.search(r"the server behaves exactly as in the recording: \d+ steps, \d+ messages", text)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", ["c0", "clerk 0"])
 def test_a_client_alone_is_replayed_too(replay, name):
     code, text = replay("test_lab.py::test_client", "--seed", "7", "--server", name)
@@ -371,6 +385,7 @@ def test_a_client_alone_is_replayed_too(replay, name):
     assert "the test calls put('k', 'v', 0)" in text
 
 
+@pytest.mark.slow
 def test_every_incarnation_is_replayed(replay):
     texts = [replay(SHORT, "--seed", "7", "--server", str(server))[1] for server in range(3)]
     [crashed] = [text for text in texts if "is gone, incarnation 1" in text]
@@ -378,6 +393,7 @@ def test_every_incarnation_is_replayed(replay):
     assert all("behaves exactly as in the recording" in text for text in texts)
 
 
+@pytest.mark.slow
 def test_print_statements_do_not_change_it_and_other_changes_are_named(replay, tmp_path):
     solution = plant_mutant("double-vote", tmp_path / "solution")
     arguments = [SHORT, "--seed", "7", "--server", "0", "--solution", "solution"]
@@ -401,6 +417,7 @@ def test_print_statements_do_not_change_it_and_other_changes_are_named(replay, t
     assert replay(*arguments, "--record")[0] == 0
 
 
+@pytest.mark.slow
 def test_one_server_alone_under_pdb(replay):
     commands = "p self.me\nn\nn\nc\n"
     for _ in range(2):
@@ -415,6 +432,7 @@ def test_one_server_alone_under_pdb(replay):
     assert "you quit the replay before its end" in text
 
 
+@pytest.mark.slow
 def test_a_run_of_another_world_is_recorded_anew(replay):
     replay(SHORT, "--seed", "7", "--server", "1")
     _, text = replay(SHORT, "--seed", "7", "--server", "1", "--schedule", "none")
@@ -422,6 +440,7 @@ def test_a_run_of_another_world_is_recorded_anew(replay):
     assert "behaves exactly as in the recording" in text
 
 
+@pytest.mark.slow
 def test_a_damaged_inbox_is_told_and_can_be_made_anew(replay, tmp_path):
     replay(SHORT, "--seed", "7", "--server", "1")
     file = tmp_path / ".raftlab" / "replays" / "test_short-seed-7" / "server-1.inbox"
@@ -454,6 +473,7 @@ def recorded(tmp_path_factory):
     return path, bundle, digest
 
 
+@pytest.mark.slow
 def test_recording_does_not_change_the_run(recorded):
     run = Run(3)
     with RaftCluster(run, 3) as cluster:
@@ -471,6 +491,7 @@ def test_a_file_is_read_and_lived_again(recorded):
     assert all(each.difference is None for each in lived)
 
 
+@pytest.mark.slow
 def test_a_note_on_a_busy_thread_is_not_recorded(lab, monkeypatch):
     """Version 1 of the format has no such effect."""
     notes = []

@@ -94,6 +94,7 @@ def test_a_failure_is_reported_and_drawn_and_its_replay_command_shrinks_it(tmp_p
     assert list(Path(".raftlab/shrunk").glob("test_scenario-partition-leader*.json"))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("rate", "is_heavy"), [("100", False), ("0", True), ("101", True)])
 def test_a_missed_time_limit_under_a_heavy_load_may_be_overload(monkeypatch, rate, is_heavy):
     def play(stage):
@@ -127,6 +128,7 @@ def test_ctrl_c_prints_the_summary_so_far():
     assert "ended early" in Path(".raftlab/leader-churn.html").read_text()
 
 
+@pytest.mark.slow
 def test_a_page_that_cannot_be_written_does_not_spoil_the_result():
     Path(".raftlab").write_text("not a folder")
 

@@ -19,6 +19,7 @@ from tester.tools.scenario.settings import OFFERED, Settings
 from tester.tools.scenario.stage import Stage, WatchedRun
 from tester.tools.scenario.summary import outcome_of
 from tests.harness.conftest import ROOT
+from tests.harness.marks import weekly
 from tests.harness.own_pytest import run_tester
 from tests.harness.solutions import plant_mutant
 
@@ -62,9 +63,8 @@ def test_a_misspelt_name_of_a_test_is_refused(text):
 
 
 @pytest.mark.slow
-@pytest.mark.exhaustive(but=["4B-snapshot-catch-up", "2B-leader-churn", "2D-kill-minority"])
 @pytest.mark.parametrize("name", OFFERED)
-@pytest.mark.parametrize("part", ["2B", "2D", "4B"])
+@pytest.mark.parametrize("part", ["4B", *weekly("2B", "2D")])
 def test_the_reference_passes(staged, part, name):
     if (part, name) == ("2B", "snapshot-catch-up"):
         with pytest.raises(UsageError, match="needs the snapshots"):
@@ -109,6 +109,7 @@ def test_a_long_queue_for_a_lock_is_no_failure(staged, tmp_path):
     assert outcome_of(stage, HELD).whole_times_from_call.largest > 2
 
 
+@pytest.mark.slow
 def test_watching_does_not_change_the_run(staged):
     watched, ticks = WatchedRun(1), []
     watched.on_tick = lambda stage: ticks.append(stage.servers)
@@ -159,6 +160,7 @@ def costs_between(stage: Stage, begin: float, end: float) -> dict:
     }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("network_ms", "disk_ms"), [(2, 0), (10, 1), (2, 10)])
 def test_an_operation_takes_its_round_trips_and_saves(staged, network_ms, disk_ms):
     settings = f"leader-churn,seconds=7,rate=10,clients=1,nodes=3,network_ms={network_ms},disk_ms={disk_ms}"
@@ -168,6 +170,7 @@ def test_an_operation_takes_its_round_trips_and_saves(staged, network_ms, disk_m
     assert times.percentile(50) == pytest.approx((4 * network_ms + 2 * disk_ms) / 1e3, rel=0.2)
 
 
+@pytest.mark.slow
 def test_too_few_clients_miss_the_rate(staged):
     backlog = outcome_of(played(staged("leader-churn,seconds=7,clients=1,nodes=3")), HELD).backlog
 
@@ -175,6 +178,7 @@ def test_too_few_clients_miss_the_rate(staged):
     assert backlog.never_begun > 200
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("clients", "text"), [(1, "no outage"), (20, "< 0.86 s")], ids=["all quick", "one retries"])
 def test_the_time_between_rare_operations_is_not_taken_for_an_outage(staged, clients, text):
     """A follower crashes. Only a clerk that has not found the leader yet notices that."""

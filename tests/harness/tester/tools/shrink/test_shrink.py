@@ -47,6 +47,7 @@ items = st.lists(st.integers(0, 400), min_size=1, max_size=60, unique=True)
 LEVELS = (lambda item: item % 3, lambda item: item % 12)
 
 
+@pytest.mark.slow
 @given(items, st.data())
 @settings(FEW)
 def test_what_the_failure_needs_is_found_exactly(items: list[int], data: st.DataObject) -> None:
@@ -56,6 +57,7 @@ def test_what_the_failure_needs_is_found_exactly(items: list[int], data: st.Data
     assert shrinker.is_complete
 
 
+@pytest.mark.slow
 @given(items, st.integers(0, 2**32), st.integers(1, 10))
 @settings(FEW)
 def test_whatever_the_failure_does_no_single_item_is_left_too_many(items: list[int], salt: int, share: int) -> None:
@@ -68,6 +70,7 @@ def test_whatever_the_failure_does_no_single_item_is_left_too_many(items: list[i
     assert not any(fails(frozenset(left) - {item}) for item in left)
 
 
+@pytest.mark.slow
 @given(items, st.integers(0, 2**32), st.integers(1, 40))
 @settings(FEW)
 def test_a_budget_of_runs_is_kept_no_set_is_tried_twice_and_the_best_is_returned(
@@ -91,6 +94,7 @@ def test_a_budget_of_runs_is_kept_no_set_is_tried_twice_and_the_best_is_returned
     assert search()[:2] == (tried, left), "the same search twice is the same"
 
 
+@pytest.mark.slow
 @given(items, st.integers(1, 20))
 @settings(FEW)
 def test_a_budget_of_seconds_is_kept(items: list[int], seconds: int) -> None:
@@ -117,6 +121,7 @@ def test_what_had_no_effect_is_left_out_without_a_try() -> None:
     assert len(tried) < 50
 
 
+@pytest.mark.slow
 def test_whole_groups_go_before_single_items() -> None:
     shrinker = Shrinker(range(4096), lambda kept: {17, 18} <= kept, levels=[lambda item: item // 64])
     assert shrinker.shrink() == [17, 18]
@@ -203,6 +208,7 @@ def values(decisions: list[Decision]) -> dict[tuple[str, int], int]:
     return {(decision.stream, decision.number): decision.value for decision in decisions}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", [1, 2, 3])
 def test_a_run_is_its_recorded_decisions_and_all_else_calm(seed):
     plain, none = lived(seed, Plan())
@@ -216,6 +222,7 @@ def test_a_run_is_its_recorded_decisions_and_all_else_calm(seed):
     assert values(same) == values(decisions)
 
 
+@pytest.mark.slow
 def test_a_stall_is_found_again_though_steps_of_its_thread_were_not_booked_when_it_blocked(tmp_path):
     """Steps that are counted after a thread has blocked do not belong to what it does next."""
     options = Options(solution=planted("applies-on-many-threads", tmp_path))
@@ -233,6 +240,7 @@ def test_a_stall_is_found_again_though_steps_of_its_thread_were_not_booked_when_
     assert attempt(Plan(values(decisions), calm=True))[:2] == (verdict, journal_hash)
 
 
+@pytest.mark.slow
 def test_a_part_of_a_run_is_the_same_run_in_both_worlds():
     _, decisions = lived(2, Plan(recorded=True))
     part = Plan(values(decisions[::3]), calm=True)
@@ -343,6 +351,7 @@ def test_decisions_are_told_in_sentences_with_their_times():
     )
 
 
+@pytest.mark.slow
 def test_what_befell_a_message_is_told_with_its_number_and_name():
     run = Run(2, plan=Plan(recorded=True))
     try:
@@ -404,7 +413,7 @@ def planted(name: str, folder: Path) -> Path:
     return plant_mutant(name, folder / name)
 
 
-@pytest.mark.exhaustive(but=["append-not-saved"])
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("mutant", "test", "seed", "schedule", "most", "times"),
     [
@@ -447,6 +456,7 @@ def test_a_failing_run_gets_small_and_replays(
     assert verdict in again
 
 
+@pytest.mark.slow
 def test_a_test_s_own_claim_is_not_shrunk_into_one_that_a_correct_raft_breaks(run_pytest, tmp_path):
     """Without the cuts, commands are rightly applied, and the assertion would accuse every Raft."""
     (tmp_path / "test_claim.py").write_text(
@@ -462,6 +472,7 @@ def test_a_test_s_own_claim_is_not_shrunk_into_one_that_a_correct_raft_breaks(ru
     assert re.search(r"1 fault and 1 command of \d+ remain, the latest first\n", result.stdout.str())
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("arguments", "expected"),
     [
@@ -479,6 +490,7 @@ def test_bad_options_are_refused_in_one_line(run_pytest, pytester, arguments, ex
     assert expected in result.stderr.str()
 
 
+@pytest.mark.slow
 def test_a_shrunk_run_says_that_its_test_has_changed(run_pytest, pytester):
     old, new = pytester.path / "old.json", pytester.path / "new.json"
     old.write_text(json.dumps({**GOOD, "test": "test_fast_backup", "decisions": []}))
@@ -499,12 +511,14 @@ def test_the_command_reports_a_shrunk_run_and_saves_it(pytester, tmp_path):
     assert ShrunkRun.load(pytester.path / file).test == "test_many_elections"
 
 
+@pytest.mark.slow
 def test_a_shrunk_run_is_of_one_test(run_pytest, pytester):
     (pytester.path / "GOOD").write_text(json.dumps(GOOD))
     result = run_pytest("--shrunk", "GOOD", "-k", "re_election")
     assert "--shrunk GOOD is a run of t, not of test_re_election" in result.stdout.str()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("arguments", "expected"),
     [
