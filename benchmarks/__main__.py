@@ -1,4 +1,4 @@
-"""How fast is the lab? `python -m benchmarks` (or `make bench`) prints a table.
+"""How fast is the lab? `python -m benchmarks` prints a table.
 
 The figures are those of one run on one machine, so compare the ratios. Wall times are the best of several repetitions,
 since other work on the machine can only add to them.

@@ -82,7 +82,7 @@ html_css_files = ["site.css"]
 html_theme_options = {"navigation_with_keys": True}
 
 HANDOUTS = DOCS / "_build" / "handouts"
-"""Where `make handouts` writes the handouts for printing."""
+"""Where `make docs` writes the handouts for printing."""
 
 QUOTING = re.compile(r"gallery/(?!README).*|reference/(mapreduce|raft|kvraft|shardkv|txnkv)")
 """The pages that quote the solutions: in reports and diffs, or as docstrings."""

@@ -43,9 +43,9 @@ jobs:
           make constraints clean
           git diff constraints.txt
       - run: .ci/run
-      - name: Once a week, run the third tier
+      - name: Once a week, run the weekly checks
         if: github.event_name == 'schedule'
-        run: make test-exhaustive
+        run: make weekly
 
   student:
     strategy:

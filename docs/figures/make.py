@@ -1,4 +1,4 @@
-"""Writes the figures: `make figures`.
+"""Writes the figures: `make stories`.
 
 python docs/figures/make.py            NAME.py --> NAME.svg, for each
 python docs/figures/make.py --check    exit with 1 if a committed figure is out of date

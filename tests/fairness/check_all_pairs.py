@@ -1,4 +1,4 @@
-"""Removing a whole feature never raises the points of a part: `make fairness`.
+"""Removing a whole feature never raises the points of a part.
 
 A solution is a mutant, or the reference without a feature. A correct one has all points, so it can gain none.
 It takes hours, so its name keeps `pytest tests` from collecting it.

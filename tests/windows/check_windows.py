@@ -1,4 +1,4 @@
-"""What a student does, on Windows Python under Wine. `make test-windows` runs this file; the other tiers do not."""
+"""What a student does, on Windows Python under Wine. `make test-windows` runs this file; the other targets do not."""
 
 import re
 import shutil
