@@ -14,7 +14,7 @@ from rich.console import Console
 
 from tester.base.course_parts import FILE, active_course
 from tester.course.commands import say, warn
-from tester.course.rules.course_rules import Course, default_runs_in
+from tester.course.rules.course_rules import Rules, default_runs_in
 from tester.course.rules.run_counts import DEFAULT_RUNS
 from tester.course.rules.runs_sentence import runs_sentence
 from tester.course.runs.grades_database import stored_fact
@@ -30,7 +30,7 @@ class SemesterRuns(NamedTuple):
     default: int = DEFAULT_RUNS
     folder: Path | None = None
 
-    def announce(self, console: Console, rules: Course, course: Path | None, set_by: str = "") -> None:
+    def announce(self, console: Console, rules: Rules, course: Path | None, set_by: str = "") -> None:
         """Prints the numbers of runs in the `rules` of the active `course`. `set_by` is as for `runs_sentence`."""
         say(console, runs_sentence(rules, course, set_by=set_by, recorded_in=self.folder))
         if self.default != DEFAULT_RUNS and not set_by and "runs" not in active_course():

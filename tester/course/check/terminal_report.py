@@ -13,7 +13,7 @@ from rich.console import Console
 
 from tester.base.text import some
 from tester.course.commands import say
-from tester.course.rules.course_rules import Course
+from tester.course.rules.course_rules import Rules
 from tester.course.runs.jobs_and_outcomes import Outcome
 from tester.course.runs.lost_points import loss_lines
 from tester.course.runs.scores import PartScore, SubmissionScore, TestScore, shown
@@ -35,7 +35,7 @@ def show_part(out: Console, found: SubmissionScore, name: str, solution: Path | 
             _show_test(out, test, solution)
 
 
-def show_secret_tests(out: Console, course: Course, part: str) -> None:
+def show_secret_tests(out: Console, course: Rules, part: str) -> None:
     secret = [rule for rule in course.withheld if rule.part == part]
     if secret:
         tests = "1 secret test counts" if len(secret) == 1 else f"{len(secret)} secret tests count"

@@ -64,7 +64,7 @@ class Inherited:
 
 
 class CourseSettings(NamedTuple):
-    """The settings for the whole course. `Course` explains most of them."""
+    """The settings for the whole course. `Rules` explains most of them."""
 
     parts: list[str]
     inherited: Inherited

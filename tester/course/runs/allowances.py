@@ -16,7 +16,7 @@ from fractions import Fraction
 import msgspec
 from msgspec.structs import replace
 
-from tester.course.rules.course_rules import Course
+from tester.course.rules.course_rules import Rules
 from tester.course.submission.submission import Submission
 
 __all__ = ["Allowance", "with_slip_days"]
@@ -49,7 +49,7 @@ class Allowance(msgspec.Struct, frozen=True):
 
 
 def with_slip_days(
-    exceptions: Mapping[str, Allowance], submissions: Iterable[Submission], course: Course
+    exceptions: Mapping[str, Allowance], submissions: Iterable[Submission], course: Rules
 ) -> tuple[dict[str, Allowance], int | None]:
     """Spends one student's slip days on late parts.
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Iterator, Mapping
 
 from labrpc.errors import UsageError
-from tester.course.rules.course_rules import Course
+from tester.course.rules.course_rules import Rules
 from tester.course.rules.seeds import Seeds
 from tester.course.runs.jobs_and_outcomes import Job
 from tester.course.submission.submission import Submission
@@ -15,7 +15,7 @@ from tester.parts import packages_of
 __all__ = ["check_runs", "jobs_of"]
 
 
-def check_runs(course: Course, seeds: Seeds) -> None:
+def check_runs(course: Rules, seeds: Seeds) -> None:
     """Raises `UsageError` if there are fewer seeds than a test has runs."""
     most = max((rule.runs for rule in course.tests), default=0)
     if seeds.most is not None and most > seeds.most:
@@ -26,7 +26,7 @@ def check_runs(course: Course, seeds: Seeds) -> None:
 
 
 def jobs_of(
-    course: Course,
+    course: Rules,
     submissions: Iterable[Submission],
     seeds: Seeds,
     seeds_before: Callable[[Submission, str], Mapping[tuple[str, int], int]] = lambda submission, part: {},

@@ -8,7 +8,7 @@ from collections.abc import Mapping, Sequence
 from rich.console import Console
 
 from tester.course.commands import say, warn
-from tester.course.rules.course_rules import Course
+from tester.course.rules.course_rules import Rules
 from tester.course.runs.grades_database import Store
 from tester.course.runs.jobs_and_outcomes import Job, Outcome, Status
 from tester.course.runs.passed_runs import PassedRuns
@@ -56,7 +56,7 @@ class GradingProgress:
         store: Store,
         jobs: Sequence[Job],
         pool: Pool,
-        course: Course,
+        course: Rules,
         passed: PassedRuns | None = None,
         *,
         is_own_code: bool = False,

@@ -17,7 +17,7 @@ from typing import NamedTuple
 from labrpc.errors import UsageError
 from tester.base.text import some
 from tester.course.rules.arrival import Arrival
-from tester.course.rules.course_rules import Course
+from tester.course.rules.course_rules import Rules
 from tester.course.rules.days_late import DAY_S, days_between, days_in, depends_on_zone, in_zone
 from tester.instructor.intake.students_in_list import EXPORTED, TEAM, WHO, name_in
 from tester.instructor.lists.spreadsheet import SheetRow, Table, read_tables
@@ -60,7 +60,7 @@ class LateList:
     ignored: tuple[str, ...] = ()
 
 
-def due_of(course: Course, option: str) -> datetime.datetime:
+def due_of(course: Rules, option: str) -> datetime.datetime:
     """Returns the due date of the parts that are being graded.
 
     Raises:
@@ -75,7 +75,7 @@ def due_of(course: Course, option: str) -> datetime.datetime:
 
 
 def extension_in(
-    row: SheetRow, parts: Sequence[str], course: Course, *, is_known: Callable[[float], bool] = lambda until: False
+    row: SheetRow, parts: Sequence[str], course: Rules, *, is_known: Callable[[float], bool] = lambda until: False
 ) -> tuple[float, float | None]:
     """Parses the row's extension cell, which holds either a number of days or a new deadline for `parts`.
 
@@ -111,7 +111,7 @@ def has_no_submission(row: SheetRow) -> bool:
     return is_empty or row.cells.get(canvas.SECONDS_LATE) == ""
 
 
-def remarks(named: Sequence[tuple[str, SheetRow]], course: Course) -> list[str]:
+def remarks(named: Sequence[tuple[str, SheetRow]], course: Rules) -> list[str]:
     """Returns warnings about work that is only a draft in Moodle, and about Canvas's own handling of late work.
 
     `named` holds a (student's name, row) pair for each row to check.
@@ -137,7 +137,7 @@ def remarks(named: Sequence[tuple[str, SheetRow]], course: Course) -> list[str]:
     return warnings
 
 
-def read_late_lists(path: Path, course: Course) -> Iterator[LateList]:
+def read_late_lists(path: Path, course: Rules) -> Iterator[LateList]:
     """Reads the list of who is late from the file at `path`.
 
     Usually yields one list. If the file's encoding is unknown, yields one list for each possible encoding.
@@ -151,7 +151,7 @@ def read_late_lists(path: Path, course: Course) -> Iterator[LateList]:
             yield _late_list(path, moodle.with_true_groups(table), course)
 
 
-def _late_list(path: Path, table: Table, course: Course) -> LateList:
+def _late_list(path: Path, table: Table, course: Rules) -> LateList:
     source = next(column for columns in _SOURCES for column in columns if column in table.columns)
     table.check_once(path, {source, EXTENSION, *WHO, *TEAM})
     due = due_of(course, f"--submitted {path}") if source in _TIMES else None
@@ -207,7 +207,7 @@ class _Lateness(NamedTuple):
     is_near_a_change: bool = False
 
 
-def _lateness_in(row: SheetRow, source: str, due: datetime.datetime | None, course: Course) -> _Lateness:
+def _lateness_in(row: SheetRow, source: str, due: datetime.datetime | None, course: Rules) -> _Lateness:
     """Reads the row's cell in the column `source`. The arguments are as for `_span`."""
     if source in _DAYS:
         text = row.cells.get(source)
@@ -244,7 +244,7 @@ def _header_in(path: Path) -> Callable[[Sequence[str]], bool]:
 
 
 def _span(
-    row: SheetRow, source: str, due: datetime.datetime | None, course: Course
+    row: SheetRow, source: str, due: datetime.datetime | None, course: Rules
 ) -> tuple[datetime.datetime, float] | None:
     """Returns a student's due date and hand-in time (in seconds since 1970), or None if they are unknown.
 

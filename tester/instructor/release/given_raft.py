@@ -19,7 +19,7 @@ from rich.console import Console
 from labrpc.errors import UsageError
 from tester.base.course_parts import active_course
 from tester.course.commands import say, warn
-from tester.course.rules.course_rules import Course, load_course
+from tester.course.rules.course_rules import Rules, load_course
 from tester.course.rules.days_late import time_after
 from tester.course.update.changes import GIVEN_RAFT, Release
 from tester.instructor.instructor_table import is_set
@@ -37,7 +37,7 @@ class _Deadline(NamedTuple):
     """The latest deadline that any student has for a part. `extended` is in seconds since 1970, without slip days."""
 
     part: str
-    rules: Course
+    rules: Rules
     extended: float
 
     def after(self, late_days: int = 0) -> float:

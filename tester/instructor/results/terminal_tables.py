@@ -9,7 +9,7 @@ from rich.table import Table
 from rich.text import Text
 
 from tester.base.text import some
-from tester.course.rules.course_rules import Course
+from tester.course.rules.course_rules import Rules
 from tester.course.runs.scores import PartScore, SubmissionScore, shown
 from tester.course.submission.given_files import own_files
 from tester.course.submission.submission import Refusal
@@ -25,7 +25,7 @@ __all__ = ["points_table", "submissions_table"]
 _MOST_NAMES = 8
 
 
-def points_table(course: Course, scores: Sequence[SubmissionScore]) -> Table:
+def points_table(course: Rules, scores: Sequence[SubmissionScore]) -> Table:
     """Returns a table with a row for each submission: its points by part, and the pass counts of its failing tests."""
     extras = _optional_columns(scores)
     table = Table(title=course.name or None)
@@ -66,7 +66,7 @@ def _failing(score: SubmissionScore) -> str:
     return ", ".join([*names[:_MOST_NAMES], *more])
 
 
-def submissions_table(course: Course, facts: Facts, points: Points, download: Mapping[str, Taken]) -> Table:
+def submissions_table(course: Rules, facts: Facts, points: Points, download: Mapping[str, Taken]) -> Table:
     """Returns the table for a dry run: each student's files for the parts of `course`, and the late penalty."""
     table = Table(title=course.name or None)
     for column in ("student", "handed in as", "graded files", "late"):

@@ -9,7 +9,7 @@ from pathlib import Path
 
 from labrpc.errors import UsageError
 from tester.base.text import some
-from tester.course.rules.course_rules import Course
+from tester.course.rules.course_rules import Rules
 from tester.course.runs.grades_database import Store
 from tester.course.runs.scores import Scale, SubmissionScore
 from tester.instructor.intake.identity import CANVAS, owner_of
@@ -57,7 +57,7 @@ class Upload:
         self._path = course or known.find(self._out)
         self._file = known.after(self._path, self._out, parts if course else ())
         about_file = check_course_file(store, course, self._file.parts)
-        self.course, warnings = with_todays_rules(store, Course(stored.name, ()), self._path, self._file.parts)
+        self.course, warnings = with_todays_rules(store, Rules(stored.name, ()), self._path, self._file.parts)
         corrected = recall_shown(self._facts, store)
         self._on_pages = self._page_details()
         self._is_outdated = bool(corrected) or self.course.as_json() != stored.as_json()

@@ -1,6 +1,6 @@
 """Writes the results of a grading, for people and for programs.
 
-    Store, Course --write--> OUT/index.html, class.csv, class.xlsx, class.json, students.csv
+    Store, Rules --write--> OUT/index.html, class.csv, class.xlsx, class.json, students.csv
                              OUT/submissions/<name>/results.json, report.html, failures/<test>-seed-<n>/…
 
 The same outcomes always give the same bytes: no file contains a date, a duration, or anything about the machine.
@@ -21,7 +21,7 @@ from decimal import Decimal
 from pathlib import Path
 
 from labrpc.errors import HarnessError, UsageError
-from tester.course.rules.course_rules import Course
+from tester.course.rules.course_rules import Rules
 from tester.course.runs.grades_database import Store
 from tester.course.runs.jobs_and_outcomes import Job
 from tester.course.runs.scores import SubmissionScore
@@ -58,7 +58,7 @@ def check_place(out: Path) -> None:
 
 def write(
     store: Store,
-    course: Course,
+    course: Rules,
     out: Path,
     on_kept: Callable[[Path, Path], object] = lambda file, copy: None,
     *,
@@ -104,7 +104,7 @@ def write(
     return points
 
 
-def write_roster(facts: Facts, course: Course, out: Path, on_kept: Callable[[Path, Path], object]) -> None:
+def write_roster(facts: Facts, course: Rules, out: Path, on_kept: Callable[[Path, Path], object]) -> None:
     """Like `write`, but writes only students.csv and keeps the other files."""
     with ResultsWriter(out, on_kept) as tree:
         tree.write(_ROSTER, roster_csv(facts, course.parts))

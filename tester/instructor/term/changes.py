@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Collection
 
 from tester.base.text import some
-from tester.course.rules.course_rules import Course
+from tester.course.rules.course_rules import Rules
 from tester.course.rules.days_late import shown_days
 from tester.course.runs.scores import PartScore, shown
 from tester.course.submission.submission import Submission
@@ -68,7 +68,7 @@ def _change(old: Shown | None, new: Shown | None, *, is_refused: bool) -> str:
     return f"now no points instead of {old_points} ({why})"
 
 
-def days_that_stay(facts: Facts, before: Course, now: Course) -> list[str]:
+def days_that_stay(facts: Facts, before: Rules, now: Rules) -> list[str]:
     """Returns a warning for each part whose due date has moved while some students' days late stay the same.
 
     The days cannot be recomputed if a list gave only a number of days, and no hand-in time. `before` and `now` are the

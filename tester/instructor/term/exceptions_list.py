@@ -17,7 +17,7 @@ from decimal import Decimal
 from pathlib import Path
 
 from labrpc.errors import UsageError
-from tester.course.rules.course_rules import Course
+from tester.course.rules.course_rules import Rules
 from tester.course.runs.allowances import Allowance
 from tester.course.runs.scores import shown
 from tester.course.submission.submission_names import alike
@@ -41,7 +41,7 @@ _EFFECTS = (EXTENSION, "points", "adjustment")
 _COLUMNS = frozenset((*WHO, *TEAM, *_PART, *_EFFECTS, *_REASON))
 
 
-def apply_exceptions(facts: Facts, course_file: Path | None, course: Course) -> list[str]:
+def apply_exceptions(facts: Facts, course_file: Path | None, course: Rules) -> list[str]:
     """Replaces `facts.exceptions` with the content of the exceptions file beside `course_file`. Returns warnings.
 
     If there is no such file, the stored exceptions stay.
@@ -71,7 +71,7 @@ def exceptions_beside(course: Path | None) -> Path | None:
     return next(iter(found), None)
 
 
-def read_exceptions(path: Path, course: Course, facts: Facts) -> tuple[Exceptions, list[str]]:
+def read_exceptions(path: Path, course: Rules, facts: Facts) -> tuple[Exceptions, list[str]]:
     """Returns the exceptions for the parts of `course`, and warnings. Rows for other parts are skipped.
 
     Raises:
@@ -81,7 +81,7 @@ def read_exceptions(path: Path, course: Course, facts: Facts) -> tuple[Exception
     return min(results, key=lambda result: len(result[1]))  # a wrong encoding gives more warnings about unknown names
 
 
-def extensions_in(path: Path, course: Course, part: str) -> list[Allowance]:
+def extensions_in(path: Path, course: Rules, part: str) -> list[Allowance]:
     """Returns the extension in each row for `part`, whomever it names. Raises `UsageError` if one is unreadable."""
     rows = [row for table in _tables(path) for row in table.rows if row.cells.get(EXTENSION)]
     extensions = [
@@ -97,7 +97,7 @@ def _tables(path: Path) -> Iterable[Table]:
     return read_tables(path, "the list", is_header, "name,part,extension,points,adjustment,reason")
 
 
-def _read(path: Path, table: Table, course: Course, facts: Facts) -> tuple[Exceptions, list[str]]:
+def _read(path: Path, table: Table, course: Rules, facts: Facts) -> tuple[Exceptions, list[str]]:
     table.check_once(path, _COLUMNS)
     notes = table.ignored(path, _COLUMNS.__contains__)
     names_in = functools.cache(lambda part: _Names(facts, part))
@@ -142,7 +142,7 @@ def _read(path: Path, table: Table, course: Course, facts: Facts) -> tuple[Excep
     return found, notes
 
 
-def _parts_in(row: SheetRow, course: Course) -> list[str]:
+def _parts_in(row: SheetRow, course: Rules) -> list[str]:
     parts = re.findall(r"[^\s,;]+", row.first(_PART).upper())
     if not parts or not set(parts) <= {*PARTS, *course.parts}:
         raise UsageError(
@@ -216,7 +216,7 @@ class _Names:
         return keys["before a dash", alike(name)] or copies or (alone if len(alone) == 1 else keys["row", alike(name)])
 
 
-def _with_line(before: Allowance, row: SheetRow, part: str, course: Course, stored: Allowance) -> Allowance:
+def _with_line(before: Allowance, row: SheetRow, part: str, course: Rules, stored: Allowance) -> Allowance:
     """Adds what `row` grants to the allowance `before` from earlier rows. `stored` is from the previous command."""
     extension, until = extension_in(row, [part], course, is_known=lambda at: at == stored.until or stored.extension > 0)
     points = _points(row, "points")
@@ -246,7 +246,7 @@ def _reason_in(row: SheetRow) -> str:
     return reason
 
 
-def _check_range(row: SheetRow, points: Decimal, part: str, course: Course) -> None:
+def _check_range(row: SheetRow, points: Decimal, part: str, course: Rules) -> None:
     if not 0 <= points <= course.points_of(part):
         raise UsageError(
             f"{row.where}: the column `points` contains {shown(points)}, expected 0 to "

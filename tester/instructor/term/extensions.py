@@ -7,7 +7,7 @@ from pathlib import Path
 
 from rich.console import Console
 
-from tester.course.rules.course_rules import Course
+from tester.course.rules.course_rules import Rules
 from tester.course.rules.days_late import time_after
 from tester.course.runs.allowances import Allowance
 from tester.course.runs.grades_database import FILE
@@ -21,7 +21,7 @@ from tester.instructor.term.migrate import open_store
 __all__ = ["extended_deadlines"]
 
 
-def extended_deadlines(course: Path, rules: Course, part: str) -> Iterator[float]:
+def extended_deadlines(course: Path, rules: Rules, part: str) -> Iterator[float]:
     """Yields the deadline that each extension gives for `part`, in seconds since 1970.
 
     `rules` must have only that part, with a due date.
@@ -34,7 +34,7 @@ def extended_deadlines(course: Path, rules: Course, part: str) -> Iterator[float
         yield allowance.until or time_after(due, allowance.extension, rules.timezone)
 
 
-def _in_exceptions(course: Path, rules: Course, part: str) -> list[Allowance]:
+def _in_exceptions(course: Path, rules: Rules, part: str) -> list[Allowance]:
     if path := exceptions_beside(course):
         return extensions_in(path, rules, part)
     results = path_in(course, "results")
@@ -44,7 +44,7 @@ def _in_exceptions(course: Path, rules: Course, part: str) -> list[Allowance]:
         return [by_part[part] for by_part in Facts.load(store).exceptions.values() if part in by_part]
 
 
-def _in_late_list(course: Path, rules: Course, part: str) -> Iterator[Allowance]:
+def _in_late_list(course: Path, rules: Rules, part: str) -> Iterator[Allowance]:
     table = InstructorTable(course)
     path = table.value("submitted", [part], "") or saved_list(Console(quiet=True), table.default("submitted", part))
     if path is None or not path.exists():

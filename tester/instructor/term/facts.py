@@ -11,7 +11,7 @@ import msgspec
 
 from labrpc.errors import UsageError
 from tester.base.garbage_collection import collection_paused
-from tester.course.rules.course_rules import Course
+from tester.course.rules.course_rules import Rules
 from tester.course.runs.allowances import Allowance
 from tester.course.runs.grades_database import Store
 from tester.course.runs.scores import Scale
@@ -177,7 +177,7 @@ class Facts:
         return {key: works for key, works in found.items() if works}
 
 
-def stored_course(store: Store) -> Course:
+def stored_course(store: Store) -> Rules:
     """Returns the rules of all graded parts, as the last command stored them."""
     earlier = json.loads(store.fact("course", "{}"))
-    return Course(earlier.get("name", ""), ()).with_parts_of(earlier)
+    return Rules(earlier.get("name", ""), ()).with_parts_of(earlier)

@@ -12,7 +12,7 @@ from typing import NamedTuple
 from labrpc.errors import UsageError
 from tester.base.text import some
 from tester.course.rules.arrival import Arrival
-from tester.course.rules.course_rules import Course
+from tester.course.rules.course_rules import Rules
 from tester.course.rules.days_late import depends_on_zone
 from tester.course.submission.submission import Refusal, Submission
 from tester.instructor.intake.late_list import due_of
@@ -55,7 +55,7 @@ def is_reopened(times: Times, key: str) -> bool:
     return key in times and times[key] is None
 
 
-def by_commit(course: Course, download: Mapping[str, Taken], warnings: list[str]) -> Times:
+def by_commit(course: Rules, download: Mapping[str, Taken], warnings: list[str]) -> Times:
     """Returns the time of the last commit to each submission's graded files, and appends warnings to `warnings`.
 
     Raises:
@@ -76,7 +76,7 @@ def by_commit(course: Course, download: Mapping[str, Taken], warnings: list[str]
     return {key: HandInTime(Arrival(taken.committed_at)) for key, taken in download.items()}
 
 
-def by_system(course: Course, submissions: Sequence[Taken]) -> list[str]:
+def by_system(course: Rules, submissions: Sequence[Taken]) -> list[str]:
     """Checks `submissions`, whose days late are unknown, for a course system's late mark, such as Canvas's `_LATE_`.
 
     Returns a warning that names the marked submissions, or [] if there are none.
@@ -96,7 +96,7 @@ def by_system(course: Course, submissions: Sequence[Taken]) -> list[str]:
     return [f"submitted late: {some(late)}; the course deducts nothing for late work"]
 
 
-def counted_from_earlier(course: Course, work: Sequence[Submission | Refusal]) -> list[str]:
+def counted_from_earlier(course: Rules, work: Sequence[Submission | Refusal]) -> list[str]:
     """Returns a warning if the course system counts lateness from a due date before the one in course.toml."""
     due = course.due_at(course.parts[0])
     if not due:
@@ -116,7 +116,7 @@ def counted_from_earlier(course: Course, work: Sequence[Submission | Refusal]) -
     ]
 
 
-def without_zone(course: Course, names: Sequence[str]) -> list[str]:
+def without_zone(course: Rules, names: Sequence[str]) -> list[str]:
     """Returns a warning that the days late of the students in `names` may be wrong, as the course has no time zone.
 
     Returns [] if `names` is empty, or if the course deducts no points for lateness.
@@ -129,7 +129,7 @@ def without_zone(course: Course, names: Sequence[str]) -> list[str]:
     ]
 
 
-def future_due_date(course: Course, *, is_anybody_late: bool) -> list[str]:
+def future_due_date(course: Rules, *, is_anybody_late: bool) -> list[str]:
     """Returns a warning if the due date is in the future. Such a date was probably copied from the example course."""
     due = course.due_date()
     if due is None or due.timestamp() <= time.time():

@@ -14,7 +14,7 @@ from pathlib import Path
 from labrpc.errors import UsageError
 from tester.base.text import some
 from tester.course.rules.arrival import Arrival
-from tester.course.rules.course_rules import Course
+from tester.course.rules.course_rules import Rules
 from tester.course.rules.days_late import shown_days
 from tester.course.submission.submission import Submission
 from tester.instructor.intake.identity import owner_of, team_spelling
@@ -46,7 +46,7 @@ _MOST_HINTS = 10
 def by_file(
     path: Path,
     late_list: LateList,
-    course: Course,
+    course: Rules,
     matcher: Matcher,
     download: Mapping[str, Taken],
     *,
@@ -152,7 +152,7 @@ class _ListedTimes:
     """Collects the hand-in times from the rows of one list, and everything about those rows that deserves a warning."""
 
     def __init__(
-        self, path: Path, late_list: LateList, course: Course, matcher: Matcher, download: Mapping[str, Taken]
+        self, path: Path, late_list: LateList, course: Rules, matcher: Matcher, download: Mapping[str, Taken]
     ) -> None:
         self._path = path
         self._list = late_list

@@ -19,7 +19,7 @@ from pathlib import Path
 
 from labrpc.errors import UsageError
 from tester.course.rules.arrival import Arrival
-from tester.course.rules.course_rules import Course
+from tester.course.rules.course_rules import Rules
 from tester.course.runs.grades_database import FILE, Store
 from tester.course.runs.scores import shown
 from tester.course.submission.submission import Submission
@@ -111,7 +111,7 @@ def _add_roster(store: Store) -> None:
         facts.save(store)
 
 
-def _build_roster(facts: Facts, ids: dict[str, list[str]], course: Course) -> None:
+def _build_roster(facts: Facts, ids: dict[str, list[str]], course: Rules) -> None:
     """Makes a student of each key under which work is stored, so that nobody's points change."""
     holders = Counter((part, work.handed_in) for works in facts.work.values() for part, work in works.items())
     teams: dict[tuple[str, str], Team] = {}

@@ -8,7 +8,7 @@ from dataclasses import dataclass, field, replace
 from msgspec import structs
 
 from tester.base.garbage_collection import collection_paused
-from tester.course.rules.course_rules import Course
+from tester.course.rules.course_rules import Rules
 from tester.course.runs.allowances import Allowance, with_slip_days
 from tester.course.runs.jobs_and_outcomes import Outcome
 from tester.course.runs.scores import PartScore, SubmissionScore, score, score_submission
@@ -50,7 +50,7 @@ class Points:
 
 
 @collection_paused()
-def derive(facts: Facts, course: Course, outcomes: Outcomes) -> Points:
+def derive(facts: Facts, course: Rules, outcomes: Outcomes) -> Points:
     """Computes every student's points. It has no side effects, and takes time linear in the number of students."""
     counted = facts.counted()
     titles = facts.roster.titles()
@@ -94,7 +94,7 @@ class _Row:
 
     def __init__(
         self,
-        course: Course,
+        course: Rules,
         folder: str,
         title: str,
         works: Mapping[str, Work],

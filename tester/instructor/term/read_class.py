@@ -12,7 +12,7 @@ from rich.console import Console
 from labrpc.errors import UsageError
 from tester.base.text import some
 from tester.course.commands import warn
-from tester.course.rules.course_rules import Course
+from tester.course.rules.course_rules import Rules
 from tester.course.rules.days_late import time_after
 from tester.course.runs.allowances import Allowance
 from tester.course.runs.scores import score
@@ -55,7 +55,7 @@ _MOST_NAMES = 8
 
 
 def read_class(
-    err: Console, facts: Facts, request: ClassInput, course: Course, term: Course, outcomes: Outcomes
+    err: Console, facts: Facts, request: ClassInput, course: Rules, term: Rules, outcomes: Outcomes
 ) -> dict[str, Taken]:
     """Adds the command's submissions and lists to `facts`, and prints warnings to `err`.
 
@@ -87,7 +87,7 @@ def read_class(
 
 
 def _without_unusable_list(
-    err: Console, facts: Facts, taken: Sequence[Taken], request: ClassInput, course: Course, outcomes: Outcomes
+    err: Console, facts: Facts, taken: Sequence[Taken], request: ClassInput, course: Rules, outcomes: Outcomes
 ) -> ClassInput:
     """Returns `request`, but without its list of late work if that list would stop the command."""
     try:
@@ -100,9 +100,7 @@ def _without_unusable_list(
     return request
 
 
-def _take_submissions(
-    facts: Facts, request: ClassInput, course: Course, term: Course, outcomes: Outcomes
-) -> list[Taken]:
+def _take_submissions(facts: Facts, request: ClassInput, course: Rules, term: Rules, outcomes: Outcomes) -> list[Taken]:
     """Reads the submissions. With `--at-deadline`, a repository is read as it was at its author's deadline."""
     grace = course.late.grace_hours * 3600
     due = due_of(course, "--at-deadline").timestamp() if request.at_deadline else None
@@ -120,7 +118,7 @@ def _take_submissions(
 
 
 def record_download(
-    facts: Facts, taken: Sequence[Taken], request: ClassInput, course: Course, outcomes: Outcomes
+    facts: Facts, taken: Sequence[Taken], request: ClassInput, course: Rules, outcomes: Outcomes
 ) -> tuple[dict[str, Taken], list[str]]:
     """Records the author and the hand-in time of each submission in `facts`.
 
@@ -170,7 +168,7 @@ def record_download(
 # ------------------------------------------------------------------ the lists
 
 
-def _late_list(path: Path, course: Course, matcher: Matcher, taken: Sequence[Taken]) -> LateList:
+def _late_list(path: Path, course: Rules, matcher: Matcher, taken: Sequence[Taken]) -> LateList:
     """Reads the list of late students.
 
     If the file's encoding is unknown, picks the encoding in which the most names match a known student or a submission.
@@ -266,7 +264,7 @@ def _teams_of(facts: Facts, parts: Sequence[str]) -> list[Team]:
 # ------------------------------------------------------------------ signs of a mistake in the input
 
 
-def _about_missing_times(course: Course, taken: Sequence[Taken]) -> list[str]:
+def _about_missing_times(course: Rules, taken: Sequence[Taken]) -> list[str]:
     """Returns the warnings for a command that is given no hand-in times, so that all work counts as on time."""
     warnings = lateness.by_system(course, taken)
     # Canvas marks late work in the names of the files, so `by_system` would have noticed any.
@@ -316,7 +314,7 @@ def _about_new_students(
 # ------------------------------------------------------------------ extended deadlines
 
 
-def _later_deadlines(due: float, course: Course, facts: Facts, download: Mapping[str, Taken]) -> dict[str, float]:
+def _later_deadlines(due: float, course: Rules, facts: Facts, download: Mapping[str, Taken]) -> dict[str, float]:
     """Maps a repository's folder name to its extended deadline, in seconds since 1970.
 
     A student's repository is included only if the student has an extension in every part that is being graded. A team's

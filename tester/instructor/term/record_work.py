@@ -8,7 +8,7 @@ from dataclasses import replace
 from msgspec import structs
 
 from tester.base.text import some
-from tester.course.rules.course_rules import Course
+from tester.course.rules.course_rules import Rules
 from tester.course.rules.days_late import shown_days
 from tester.course.submission.submission import Refusal, Submission
 from tester.instructor.intake.one_for_each_student import Taken
@@ -62,7 +62,7 @@ def _has_same_files(stored: Work | None, new: Work) -> bool:
 
 
 def record_work(
-    facts: Facts, download: Mapping[str, Taken], times: Times, request: ClassInput, course: Course, repairs: Repairs
+    facts: Facts, download: Mapping[str, Taken], times: Times, request: ClassInput, course: Rules, repairs: Repairs
 ) -> list[str]:
     """Stores the submissions of `download` in `facts`.
 
@@ -161,7 +161,7 @@ def _replacements(
     before: Mapping[str, Mapping[str, Work]],
     after: Mapping[str, Mapping[str, Work]],
     titles: Mapping[str, str],
-    course: Course,
+    course: Rules,
     *,
     is_dry_run: bool,
 ) -> list[str]:
@@ -180,7 +180,7 @@ def _replacements(
     return [f"{name}, {', '.join(sorted(parts))}: {change}" for (name, change), parts in parts_by_change.items()]
 
 
-def _version(work: Work, course: Course) -> str:
+def _version(work: Work, course: Rules) -> str:
     if isinstance(work, Refusal):
         return "a refused submission"
     days = work.arrival.days_late(work.days_late, course.due_at(work.parts[0]), course.timezone)

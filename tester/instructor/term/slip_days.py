@@ -9,7 +9,7 @@ from __future__ import annotations
 import math
 from collections.abc import Iterator
 
-from tester.course.rules.course_rules import Course
+from tester.course.rules.course_rules import Rules
 from tester.instructor.intake.identity import owner_of
 from tester.instructor.platforms import moodle
 from tester.instructor.term.facts import Facts
@@ -19,7 +19,7 @@ from tester.instructor.term.roster import Student
 __all__ = ["overspent"]
 
 
-def overspent(facts: Facts, course: Course, points: Points) -> dict[tuple[str, str], str]:
+def overspent(facts: Facts, course: Rules, points: Points) -> dict[tuple[str, str], str]:
     """Maps (roster key, part) to a message, for each result whose slip days its student may have spent already."""
     if not course.slip_days:
         return {}
@@ -79,7 +79,7 @@ _HIDDEN = (
 )
 
 
-def _used(points: Points, course: Course) -> dict[tuple[str, str], int]:
+def _used(points: Points, course: Rules) -> dict[tuple[str, str], int]:
     """Maps (roster key, part) to the slip days that the part has cost. Parts that share their days count them once."""
     used = {}
     for key, score in points.scores.items():

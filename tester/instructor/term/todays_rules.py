@@ -15,7 +15,7 @@ from pathlib import Path
 
 import msgspec
 
-from tester.course.rules.course_rules import Course, TestRule, load_course
+from tester.course.rules.course_rules import Rules, TestRule, load_course
 from tester.course.runs.grades_database import Store
 from tester.engine.graded import graded_parts
 from tester.instructor.course_stamp import Stamp, check_owner, stamp_of
@@ -99,8 +99,8 @@ def _stamps(store: Store) -> dict[str, Stamp]:
 
 
 def with_todays_rules(
-    store: Store, graded: Course, path: Path | None, governed: Collection[str]
-) -> tuple[Course, list[str]]:
+    store: Store, graded: Rules, path: Path | None, governed: Collection[str]
+) -> tuple[Rules, list[str]]:
     """Returns the current rules of all parts, including the parts that were graded earlier, and a list of warnings.
 
     Args:
@@ -137,23 +137,23 @@ def with_todays_rules(
     return replace(whole, tests=tests, due=due, late_before=late, slip_days=slip_days, timezone=zone), warnings
 
 
-def _earlier_parts(stored: Course, graded: Course, governed: Collection[str]) -> list[str]:
+def _earlier_parts(stored: Rules, graded: Rules, governed: Collection[str]) -> list[str]:
     """Returns the `governed` parts that were graded earlier, are not being graded now, and still have tests."""
     return [part for part in stored.parts if part in governed and part not in graded.parts and part in graded_parts()]
 
 
-def _tests_with_stored_runs(whole: Course, today: Mapping[str, TestRule]) -> tuple[TestRule, ...]:
+def _tests_with_stored_runs(whole: Rules, today: Mapping[str, TestRule]) -> tuple[TestRule, ...]:
     return tuple(replace(today.get(rule.test, rule), runs=rule.runs, all_runs=rule.all_runs) for rule in whole.tests)
 
 
-def _parts_with_common_date(governed: Collection[str], today: Course, graded: Course) -> list[str]:
+def _parts_with_common_date(governed: Collection[str], today: Rules, graded: Rules) -> list[str]:
     """Returns the `governed` parts that are due on the date at the top of the course file."""
     due = {**today.due, **graded.due}
     return [part for part in governed if due.get(part) == today.common_due]
 
 
 def _about_kept_dates(
-    parts: Collection[str], due: Mapping[str, datetime.datetime], today: Course, path: Path
+    parts: Collection[str], due: Mapping[str, datetime.datetime], today: Rules, path: Path
 ) -> list[str]:
     """Returns a warning for each of `parts` whose date in `due` is not the one that the course file gives today."""
     return [
@@ -164,20 +164,20 @@ def _about_kept_dates(
     ]
 
 
-def _slip_days(whole: Course, today: Course, governed: Collection[str]) -> int | None:
+def _slip_days(whole: Rules, today: Rules, governed: Collection[str]) -> int | None:
     """Returns the term's slip days. A file that gives none removes them only if it governs all parts."""
     if today.slip_days is None and {*whole.parts} - {*governed}:
         return whole.slip_days
     return today.slip_days
 
 
-def record_policies(store: Store, graded: Course) -> None:
+def record_policies(store: Store, graded: Rules) -> None:
     """Records the policies with which the tests of `graded` are being graded."""
     policies = json.loads(store.fact(_POLICIES, "{}")) | {rule.test: rule.policy for rule in graded.tests}
     store.set_fact(_POLICIES, json.dumps(policies))
 
 
-def _parts_with_too_few_runs(store: Store, whole: Course, today: Mapping[str, TestRule]) -> list[str]:
+def _parts_with_too_few_runs(store: Store, whole: Rules, today: Mapping[str, TestRule]) -> list[str]:
     """Returns the parts in which a test has a new policy that measures a share, and has had too few runs for it."""
     policies, parts = json.loads(store.fact(_POLICIES, "{}")), []
     for rule in whole.tests:

@@ -11,7 +11,7 @@ from rich.console import Console
 from labrpc.errors import UsageError
 from tester.base.course_parts import use_course, use_nearest_course
 from tester.clusters.run import Options, Run
-from tester.course.rules.course_rules import Course, load_course
+from tester.course.rules.course_rules import Rules, load_course
 from tester.course.submission.read_submission import take_folder
 from tester.course.update.update_tree import update_tree
 from tester.engine import code_fingerprint, graded
@@ -53,7 +53,7 @@ def test_a_declared_part_is_graded_beside_the_labs_until_another_course_is_loade
     with pytest.raises(UsageError, match="if your course defines this part, add `--course"):
         load_course(None, parts=["7A"])
     assert (list(PARTS), tuple(PACKAGES)) == ([part.name for part in LAB_PARTS], LAB_PACKAGES)
-    assert Course("", ()).with_parts_of(rules.as_json()).parts == rules.parts, "a gradebook needs no course"
+    assert Rules("", ()).with_parts_of(rules.as_json()).parts == rules.parts, "a gradebook needs no course"
 
 
 @pytest.mark.parametrize(

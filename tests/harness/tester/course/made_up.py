@@ -9,7 +9,7 @@ from dataclasses import dataclass, field, replace
 import msgspec
 
 from labrpc.base.verdict import ASSERTION, Verdict
-from tester.course.rules.course_rules import Course, LateRule, TestRule
+from tester.course.rules.course_rules import LateRule, Rules, TestRule
 from tester.course.runs.jobs_and_outcomes import Job, Outcome, Status
 from tester.course.submission.submission import Refusal, Submission
 
@@ -39,13 +39,13 @@ def a_rule(part: str, test: str, *, points: float = 10, runs: int = 20, policy: 
     return TestRule(part, test, points, runs, policy, threshold=0.9)
 
 
-def a_course(tests: Iterable[TestRule] | None = None) -> Course:
+def a_course(tests: Iterable[TestRule] | None = None) -> Rules:
     """All tests of `TESTS`, those of 2B with points in proportion; a tenth of the points is the price of a day."""
     if tests is None:
         tests = [
             a_rule(part, test, policy="fraction" if part == "2B" else "all") for part in TESTS for test in TESTS[part]
         ]
-    return Course("6.5840 in Python", tuple(tests), LateRule(percent_per_day=10))
+    return Rules("6.5840 in Python", tuple(tests), LateRule(percent_per_day=10))
 
 
 COURSE = a_course()

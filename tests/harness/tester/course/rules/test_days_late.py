@@ -10,7 +10,7 @@ from fractions import Fraction
 import pytest
 
 from labrpc.errors import UsageError
-from tester.course.rules.course_rules import Course, course_from
+from tester.course.rules.course_rules import Rules, course_from
 from tester.course.rules.days_late import depends_on_zone
 from tester.course.submission.submission import Submission
 from tester.instructor.intake.one_for_each_student import Taken
@@ -19,11 +19,11 @@ from tests.harness.tester.instructor.recorded import by_commit
 NEW_YORK = 'timezone = "America/New_York"\n'
 
 
-def course(text: str) -> Course:
+def course(text: str) -> Rules:
     return course_from(tomllib.loads(text), "", ["2A"])
 
 
-def days(rules: Course, at: str) -> float:
+def days(rules: Rules, at: str) -> float:
     committed = Taken(Submission("ann", "d", {}), datetime.datetime.fromisoformat(at).timestamp())
     [found], _ = by_commit(rules, [committed])
     assert isinstance(found.result, Submission)

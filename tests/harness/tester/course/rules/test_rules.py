@@ -15,7 +15,7 @@ import pytest
 
 from labrpc.errors import UsageError
 from tester.course.rules import course_rules
-from tester.course.rules.course_rules import Course, LateRule, TestRule, course_from, load_course
+from tester.course.rules.course_rules import LateRule, Rules, TestRule, course_from, load_course
 from tester.course.rules.course_table import CourseTable
 from tester.course.rules.days_late import days_in
 from tester.course.rules.grading_options import graded_here
@@ -31,11 +31,11 @@ from tests.harness.tester.course.a_class import ROOT
 from tests.harness.tester.instructor.recorded import by_commit, by_file
 
 
-def course(text: str, **options: object) -> Course:
+def course(text: str, **options: object) -> Rules:
     return course_from(tomllib.loads(text), "course.toml: ", **options)  # type: ignore[arg-type]
 
 
-def rule(found: Course, test: str) -> TestRule:
+def rule(found: Rules, test: str) -> TestRule:
     return next(each for each in found.tests if each.test == test)
 
 

@@ -12,7 +12,7 @@ from typing import Any
 import pytest
 
 from labrpc.errors import UsageError
-from tester.course.rules.course_rules import Course, course_from, load_course
+from tester.course.rules.course_rules import Rules, course_from, load_course
 from tester.course.rules.run_counts import DEFAULT_RUNS, run_count, tuned_table
 from tester.course.rules.seeds import HiddenSeeds
 from tester.course.runs.job_plan import jobs_of
@@ -26,7 +26,7 @@ ELECTION = tuned_table("tuned-1")["2A"]
 RUNS = {name: test.runs for name, test in ELECTION.tests.items()}
 
 
-def course(text: str, **options: Any) -> Course:
+def course(text: str, **options: Any) -> Rules:
     return course_from(tomllib.loads(text), "course.toml: ", **{"parts": ["2A"], **options})
 
 

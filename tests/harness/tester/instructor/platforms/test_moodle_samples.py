@@ -17,7 +17,7 @@ from pathlib import Path
 import pytest
 
 from labrpc.errors import UsageError
-from tester.course.rules.course_rules import Course
+from tester.course.rules.course_rules import Rules
 from tester.instructor.intake.late_list import read_late_lists
 
 SAMPLES = Path(__file__).with_name("moodle_samples")
@@ -221,5 +221,5 @@ def test_both_commands_ask_for_english(term):
 def test_only_a_translated_worksheet_is_refused_for_its_language(tmp_path, text, is_translated):
     (path := tmp_path / "list.csv").write_text(text, encoding="utf-8")
     with pytest.raises(UsageError) as caught:
-        list(read_late_lists(path, Course("course", ())))
+        list(read_late_lists(path, Rules("course", ())))
     assert ("switch Moodle to English" in str(caught.value)) == is_translated

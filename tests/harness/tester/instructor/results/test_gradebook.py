@@ -13,7 +13,7 @@ from typer.testing import CliRunner
 
 from labrpc.errors import UsageError
 from tester.cli import app
-from tester.course.rules.course_rules import Course, LateRule
+from tester.course.rules.course_rules import LateRule, Rules
 from tester.course.runs.grades_database import Store
 from tester.course.submission.submission import Refusal, Submission
 from tester.instructor.results.gradebook import Filled, fill
@@ -23,7 +23,7 @@ from tests.harness.tester.instructor.intake.test_lists import MOODLE
 from tests.harness.verdicts import golden
 
 RULES = [a_rule("2A", "test_initial_election", points=20, runs=2), a_rule("2A", "test_re_election", runs=2)]
-COURSE = Course("", tuple(RULES), LateRule(percent_per_day=10))
+COURSE = Rules("", tuple(RULES), LateRule(percent_per_day=10))
 
 CANVAS = """\
 Student,ID,SIS User ID,SIS Login ID,Section,Lab 2A (4711),Lab 2B (4712),Final Score

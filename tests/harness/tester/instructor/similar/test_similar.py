@@ -17,7 +17,7 @@ from typer.testing import CliRunner
 from labrpc.errors import UsageError
 from tester.base.course_parts import use_course
 from tester.cli import app
-from tester.course.rules.course_rules import Course
+from tester.course.rules.course_rules import Rules
 from tester.course.runs.grades_database import Store
 from tester.course.submission.submission import Submission
 from tester.instructor.planted_changes import ChangedSolution
@@ -60,7 +60,7 @@ def stored(folder: Path, students: Mapping[str, Mapping[str, bytes]], parts=("2A
         Submission(name, hashlib.sha256(repr(files).encode()).hexdigest(), files, handed_in=handed_in.get(name, ""))
         for name, files in students.items()
     ]
-    course = json.dumps(Course("", tuple(a_rule(part, f"test_{part}") for part in parts)).as_json())
+    course = json.dumps(Rules("", tuple(a_rule(part, f"test_{part}") for part in parts)).as_json())
     store.begin(submissions, [], parts=parts, suite="s", seeds="public 1", course=course)
     store.set_fact("roster", "{}")  # the next opening builds it from the submissions
     store.close()
