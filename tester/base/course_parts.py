@@ -6,7 +6,9 @@
     docs/handouts/7a.md                the handout
     tests/labs/test_2b_ours.py         more tests of a part of the lab, which need no declaration
 
-A process uses one course at a time. A course's tests are trusted code, so a course is never loaded from a submission.
+Importing a graded test needs the course's parts, so a process has one active course. Only what decides a run is checked
+here, so that a mistake in the grading rules does not stop pytest. A course's tests are trusted code, so a course is
+never loaded from a submission.
 """
 
 from __future__ import annotations
@@ -15,27 +17,28 @@ import json
 import os
 import re
 import sys
-from collections.abc import Iterable
+from collections.abc import Iterable, Mapping
+from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any
 
 from labrpc.errors import UsageError
 from raftlab.labs import MARKER, is_lab
+from tester.base.course_table import CourseTable
 from tester.base.material import LABS, material_root
 from tester.base.stored_files import decoded, parse_toml
-from tester.parts import LAB_PACKAGES, LAB_PARTS, NAME, TABLE, Part, course_folder, part_of, set_course_parts
+from tester.parts import LAB_PACKAGES, LAB_PARTS, NAME, TABLE, Part, part_of, set_course_parts
 
 __all__ = [
     "FILE",
     "KEYS",
-    "RISK_COST",
     "VARIABLE",
+    "Declarations",
+    "activate",
     "active_course",
-    "added_tests",
     "check_imports",
     "course_files",
-    "course_races",
-    "course_risk_cost",
+    "declarations_in",
     "files_of_tests",
     "read_course",
     "released_files",
@@ -53,83 +56,83 @@ KEYS = ("title", "packages")
 VARIABLE = "RAFTLAB_COURSE"
 """The environment variable that passes the path of course.toml to grading workers."""
 
-RISK_COST = 0.2
-"""The default share of its points that a run loses if it has only risked harm."""
-
-_active: dict[str, Any] = {}
-"""The parsed TOML of the active course."""
-_added: dict[str, Path] = {}
-"""The files of tests that the active course adds to the lab's parts, keyed by their path in a lab."""
-
 _PACKAGE = re.compile(r"[a-z][a-z0-9_]*")
 _TAKEN = ("build", "dist", "docs", "labrpc", "pytest", "raftlab", "setup", "tester", "tests")
 """Names that a course's package must not have, because a student's tree already uses them."""
 
 
-def use_course(path: Path | None) -> dict[str, Any]:
-    """Activates the course file at `path` for this process and its workers, and returns its parsed TOML.
+@dataclass(frozen=True)
+class Declarations:
+    """What a course file says about the tests and their runs. The defaults stand for no course.
 
-    If `path` is None, no course is active afterwards.
+    Attributes:
+        path: the path of the file, as the user has given it.
+        content: the bytes of the file.
+        data: the parsed TOML of the whole file.
+        added_tests: the files of tests that the course adds to the lab's parts, keyed by their path in a lab.
+        races: the value for `Options.races`: "off" or "fail".
+        risk_cost: the share of its points that a run loses if it has only risked harm.
+    """
+
+    path: Path | None = None
+    content: bytes = field(default=b"", repr=False)
+    data: dict[str, Any] = field(default_factory=dict)
+    own_parts: tuple[Part, ...] = ()
+    added_tests: Mapping[str, Path] = field(default_factory=dict)
+    races: str = "off"
+    risk_cost: float = 0.2
+
+
+_active = Declarations()
+
+
+def active_course() -> Declarations:
+    return _active
+
+
+def activate(course: Declarations) -> None:
+    """Makes `course` the active course of this process and its workers."""
+    global _active
+    _active = course
+    set_course_parts(course.own_parts)
+    # Workers only make runs, so they need the course only if it has tests of its own, or changes how runs are judged.
+    if course.path and (course.own_parts or course.added_tests or course.races != "off"):
+        os.environ[VARIABLE] = str(course.path.absolute())
+    else:
+        os.environ.pop(VARIABLE, None)
+
+
+def use_course(path: Path | None) -> None:
+    """Reads the course file at `path`, and activates it. If `path` is None, no course is active afterwards.
 
     Raises:
         UsageError: the file cannot be read, a declaration is wrong, or a declared part has no tests.
     """
-    global _active, _added
     if path is None:
-        set_course_parts([])
-        _added = {}
-        _active = {}
-        os.environ.pop(VARIABLE, None)
-        return _active
-
-    data = read_course(path)
-    own_parts = _declared_parts(path, data)
-    set_course_parts(own_parts)
-    _added = _added_in(path.parent.resolve())
-    _check_races(path, data)
-    _check_risk_cost(path, data)
-    _active = data
-
-    # Workers only make runs, so they need the course only if it has tests of its own, or changes how runs are judged.
-    if own_parts or _added or course_races() != "off":
-        os.environ[VARIABLE] = str(path.absolute())
-    else:
-        os.environ.pop(VARIABLE, None)
-    return data
+        activate(Declarations())
+        return
+    content, data = read_course(path)
+    activate(declarations_in(data, path, content))
 
 
-def _check_races(path: Path, data: dict[str, Any]) -> None:
-    races = data.get("races", "off")
+def declarations_in(data: dict[str, Any], path: Path, content: bytes = b"") -> Declarations:
+    """Checks the declarations in the parsed TOML `data` of the file at `path`. Raises `UsageError` for a mistake."""
+    top = CourseTable.top_of(data, path)
+    folder = path.parent.resolve()
+    own_parts = _declared_parts(top, folder)
+    races = top.value("races", "off")
     if races not in ("off", "fail"):
-        raise UsageError(f'{path}: races is {races!r}; write "fail" if data races cost points, or else "off"')
-
-
-def _check_risk_cost(path: Path, data: dict[str, Any]) -> None:
-    cost = data.get("risk_cost", RISK_COST)
+        raise top.wrong("races", f'is {races!r}; write "fail" if data races cost points, or else "off"')
+    cost = top.value("risk_cost", Declarations.risk_cost)
     is_number = type(cost) in (int, float)  # `isinstance` would accept true and false
     if not is_number or not 0 <= cost <= 1:
-        raise UsageError(
-            f"{path}: risk_cost is {cost!r}; write the fraction of points to deduct, from 0 to 1, such as 0.2"
-        )
-
-
-def course_races() -> str:
-    """Returns the active course's value for `Options.races`: "off" or "fail"."""
-    return str(_active.get("races", "off"))
-
-
-def course_risk_cost() -> float:
-    return float(_active.get("risk_cost", RISK_COST))
-
-
-def active_course() -> dict[str, Any]:
-    """Returns the parsed TOML of the active course, which is empty if there is none."""
-    return _active
+        raise top.wrong("risk_cost", f"is {cost!r}; write the fraction of points to deduct, from 0 to 1, such as 0.2")
+    return Declarations(path, content, data, own_parts, _added_in(folder), races, cost)
 
 
 def use_inherited_course() -> None:
     """Activates the course that the parent process has passed to this worker in `VARIABLE`, if it passed one."""
-    has_course_tests = course_folder() is not None or bool(_added)
+    has_course_tests = _active.own_parts or _active.added_tests
     if os.environ.get(VARIABLE) and not has_course_tests:
         use_course(Path(os.environ[VARIABLE]))
 
@@ -139,31 +142,20 @@ def use_nearest_course(places: Iterable[Path]) -> None:
 
     The search goes upwards from each of `places`, and ends with the lab's own folder.
     """
-    use_course(_nearest_course(places))
-
-
-def _nearest_course(places: Iterable[Path]) -> Path | None:
     folders: list[Path] = []
     for place in map(Path.resolve, places):
         folders += [place, *place.parents]
     folders.append(material_root())
-    for folder in folders:
-        if (folder / FILE).is_file() and (folder / LABS).is_dir():
-            return folder / FILE
-    return None
+    files = (folder / FILE for folder in folders if (folder / FILE).is_file() and (folder / LABS).is_dir())
+    use_course(next(files, None))
 
 
 def course_files(below: str) -> dict[str, Path]:
     """Returns the course's own files in `below` (tests/labs or docs/handouts), keyed by their path in a lab."""
-    files = added_tests() if below == LABS else {}
+    files = dict(_active.added_tests) if below == LABS else {}
     for part in TABLE.values():
         files |= _files_of(part, below)
     return files
-
-
-def added_tests() -> dict[str, Path]:
-    """Returns the files of tests that the course adds to the lab's parts, keyed by their path in a lab."""
-    return dict(_added)
 
 
 def files_of_tests() -> list[Path]:
@@ -216,56 +208,46 @@ def _files_matching(folder: Path, below: str, pattern: str) -> dict[str, Path]:
     return {f"{below}/{file.name}": file for file in sorted((folder / below).glob(pattern)) if file.is_file()}
 
 
-def _declared_parts(path: Path, data: dict[str, Any]) -> list[Part]:
-    """Returns the new parts that the course file at `path` declares.
+def _declared_parts(top: CourseTable, folder: Path) -> tuple[Part, ...]:
+    """Returns the new parts of the course in `folder`.
 
     A value that is not a table is skipped here. It is reported when the course's grading rules are read.
     """
-    tables = data.get("part")
-    if not isinstance(tables, dict):
-        return []
-    parts = []
-    for name, table in tables.items():
-        if isinstance(table, dict) and table.keys() & KEYS:
-            parts.append(_declared_part(path, name, table))
-    return parts
+    if not isinstance(top.data.get("part"), dict):
+        return ()
+    tables = top.table("part")
+    names = [name for name, table in tables.data.items() if isinstance(table, dict) and table.keys() & KEYS]
+    return tuple(_declared_part(tables, name, folder) for name in names)
 
 
-def _declared_part(path: Path, name: str, table: dict[str, Any]) -> Part:
-    """Checks the table [part.`name`], and returns the part that it declares."""
-    where = f"{path}: part.{name}"
+def _declared_part(tables: CourseTable, name: str, folder: Path) -> Part:
+    """Checks the table [part.`name`], and returns the part that it declares. `tables` is the table [part]."""
     if any(name == part.name for part in LAB_PARTS):
-        raise UsageError(
-            f"{where} is a built-in part; remove the keys `title` and `packages`, or give your part another name"
+        raise tables.wrong(
+            name, "is a built-in part; remove the keys `title` and `packages`, or give your part another name"
         )
     if not NAME.fullmatch(name):
-        raise UsageError(f"{where}: a part's name is a digit and a capital letter; write [part.7A], for example")
-    title = table.get("title")
+        raise UsageError(
+            f"{tables.at(name)}: a part's name is a digit and a capital letter; write [part.7A], for example"
+        )
+    table = tables.table(name)
+    title, packages = table.value("title"), table.value("packages")
     if not isinstance(title, str) or not title.strip() or not title.isprintable():
-        raise UsageError(f'{where} needs a title on one line, such as title = "two-phase commit"')
-    packages = _checked_packages(table.get("packages"), where)
-    part = Part(name, title, packages, folder=path.parent.resolve())
-    _check_tests(part, where)
-    return part
-
-
-def _checked_packages(packages: object, where: str) -> tuple[str, ...]:
+        raise tables.wrong(name, 'needs a title on one line, such as title = "two-phase commit"')
     if not isinstance(packages, list) or not packages:
-        raise UsageError(f'{where} needs a list of the folders that students submit, such as packages = ["twophase"]')
+        raise tables.wrong(name, 'needs a list of the folders that students submit, such as packages = ["twophase"]')
     for package in packages:
         if not isinstance(package, str) or not _PACKAGE.fullmatch(package):
-            raise UsageError(f"{where}.packages names {package!r}; write a folder's name that has only a-z, 0-9 and _")
+            raise table.wrong("packages", f"names {package!r}; write a folder's name that has only a-z, 0-9 and _")
         if package in _TAKEN or package in sys.stdlib_module_names:
-            raise UsageError(f"{where}.packages names {package}, a name that Python or the lab uses; rename it")
-    return tuple(packages)
+            raise table.wrong("packages", f"names {package}, a name that Python or the lab uses; rename it")
 
-
-def _check_tests(part: Part, where: str) -> None:
-    assert part.folder is not None
+    part = Part(name, title, tuple(packages), folder=folder)
     files = _files_of(part, LABS)
-    if not files and not is_lab(part.folder):  # a student's tree may get the tests later
-        raise UsageError(f"{where} has no tests; write them in {part.folder / LABS}/test_{part.name.lower()}_NAME.py")
+    if not files and not is_lab(folder):  # a student's tree may get the tests later
+        raise tables.wrong(name, f"has no tests; write them in {folder / LABS}/test_{name.lower()}_NAME.py")
     check_imports(files.values(), (*LAB_PACKAGES, *part.packages))
+    return part
 
 
 def check_imports(files: Iterable[Path], packages: Iterable[str]) -> None:
@@ -283,11 +265,12 @@ def check_imports(files: Iterable[Path], packages: Iterable[str]) -> None:
             )
 
 
-def read_course(path: Path) -> dict[str, Any]:
-    """Parses a course file as TOML. Raises `UsageError` if it cannot be read or parsed."""
+def read_course(path: Path) -> tuple[bytes, dict[str, Any]]:
+    """Returns a course file's bytes and its parsed TOML. Raises `UsageError` if it cannot be read or parsed."""
     try:
-        text = re.sub("\r\n?", "\n", decoded(path.read_bytes()))
-        return parse_toml(text.replace("\N{NO-BREAK SPACE}", " "))  # common in text pasted from the web
+        content = path.read_bytes()
+        text = re.sub("\r\n?", "\n", decoded(content))
+        return content, parse_toml(text.replace("\N{NO-BREAK SPACE}", " "))  # common in text pasted from the web
     except OSError as error:
         raise UsageError(f"{path} cannot be read: {error.strerror or error}") from None
     except UnicodeDecodeError as error:

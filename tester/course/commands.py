@@ -19,6 +19,7 @@ __all__ = [
     "PARTS",
     "WALL_LIMIT",
     "WORKERS",
+    "Runner",
     "as_command",
     "names",
     "on_os_error",
@@ -49,9 +50,10 @@ WORKERS = typer.Option(
 
 
 _Request = TypeVar("_Request")
+Runner = Callable[[Console, Console, _Request], int]
 
 
-def as_command(request: type[_Request], run: Callable[[Console, Console, _Request], int]) -> Callable[..., None]:
+def as_command(request: type[_Request], run: Runner[_Request]) -> Callable[..., None]:
     """Returns a command for Typer. It calls `run(out, err, request)`, whose result is the exit code.
 
     Args:

@@ -9,9 +9,9 @@ from __future__ import annotations
 
 import contextlib
 import inspect
-from collections.abc import Callable, Collection, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from pathlib import Path
-from typing import Any
+from typing import Annotated, Any, get_args
 
 import typer
 from rich.console import Console
@@ -19,14 +19,15 @@ from rich.console import Console
 from labrpc.base.output_paths import as_file
 from labrpc.errors import UsageError
 from raftlab.labs import MARKER
-from tester.base.course_parts import FILE
+from tester.base.course_parts import FILE, read_course
+from tester.base.course_table import INSTRUCTOR
 from tester.course.commands import names, say, warn
-from tester.course.rules.course_rules import load_course
-from tester.course.rules.course_table import INSTRUCTOR
+from tester.course.rules.course_file import Course, load_course
+from tester.course.rules.course_rules import rules_of
+from tester.course.rules.instructor_table import InstructorTable, alternatives_of
 from tester.instructor.course_secret import check_secret, keep_private
-from tester.instructor.instructor_table import InstructorTable, alternatives_of, has_table
 
-__all__ = ["saved_list", "with_course_defaults"]
+__all__ = ["course_here", "saved_list", "with_course_defaults"]
 
 _Options = dict[str, Any]
 
@@ -39,8 +40,9 @@ _OPTIONAL_LIST = "is_late_list_optional"
 def with_course_defaults(command: Callable[..., None], *same: str, **renamed: str) -> Callable[..., None]:
     """Returns a wrapper of the Typer command `command` that takes omitted options from course.toml.
 
-    `command` must have a parameter called `course`, for the path of the course file. Only the parameters listed in
-    `same` and `renamed` are filled in. The wrapper also keeps the course's private files out of git.
+    `command` must have a parameter called `course`. The user gives a path for it, and `command` gets the loaded and
+    active `Course`. Only the parameters listed in `same` and `renamed` are filled in. The wrapper also keeps the
+    course's private files out of git.
 
     Args:
         same: the names of parameters that are read from the key of the same name in [instructor].
@@ -50,6 +52,8 @@ def with_course_defaults(command: Callable[..., None], *same: str, **renamed: st
     parameters = dict(inspect.signature(command, eval_str=True).parameters)
     parameters.pop(_OPTIONAL_LIST, None)
     needed = [name for name, arg in parameters.items() if arg.default is arg.empty and name in (*keys, "course")]
+    _, option = get_args(parameters["course"].annotation)
+    parameters["course"] = parameters["course"].replace(annotation=Annotated[Path | None, option], default=None)
 
     def filled(context: typer.Context, **options: Any) -> None:
         err = Console(stderr=True, highlight=False)
@@ -59,13 +63,15 @@ def with_course_defaults(command: Callable[..., None], *same: str, **renamed: st
             if _is_complete(options, needed):
                 _warn_of_unused_course(err, keys)
             else:
-                options["course"] = _course_here(options)
-        if options["course"] is not None:
+                options["course"] = course_here(options.get("submissions") or ())
+        course = load_course(options["course"])
+        if course.path is not None:
             wanted = {name: key for name, key in keys.items() if name not in given}
-            options |= _from_course(err, options, wanted, needed, spelled)
+            options |= _from_course(err, course, options, wanted, needed, spelled)
         for name in needed:
             if not options[name]:
-                raise _missing_option(spelled[name], keys.get(name), options["course"])
+                raise _missing_option(spelled[name], keys.get(name), course.path)
+        options["course"] = course
         try:
             command(**options)
         except typer.Exit:  # a command that is refused with a `UsageError` leaves no file behind
@@ -127,17 +133,22 @@ def _warn_of_unused_course(err: Console, keys: Mapping[str, str]) -> None:
         warn(err, f"{FILE} in this folder is not used; to give students its rules and pages, add --course {FILE}")
         return
     with contextlib.suppress(UsageError):
-        if has_table(path):
+        if _has_table(path):
             warn(err, f"the table [{INSTRUCTOR}] in this folder's {FILE} is not used; to use it, add --course {FILE}")
 
 
-def _course_here(options: _Options) -> Path | None:
+def _has_table(path: Path) -> bool:
+    """Whether a course file has an [instructor] table. The file may be a student's, so it is not loaded."""
+    return path.is_file() and INSTRUCTOR in read_course(path)[1]
+
+
+def course_here(submissions: Iterable[str] = ()) -> Path | None:
     """Returns the path of the current folder's course.toml, or None if there is none that may supply defaults."""
     path = Path(FILE)
-    is_students_copy = Path(MARKER).exists() and not has_table(path)
+    is_students_copy = Path(MARKER).exists() and not _has_table(path)
     if not path.is_file() or is_students_copy:
         return None
-    for source in options.get("submissions") or ():
+    for source in submissions:
         if any(Path.cwd().is_relative_to(Path(name).resolve()) for name in (source, source.rpartition("@")[0]) if name):
             raise UsageError(
                 f"this folder is being graded, so its {FILE} may be a student's; name your own {FILE} with --course"
@@ -146,7 +157,12 @@ def _course_here(options: _Options) -> Path | None:
 
 
 def _from_course(
-    err: Console, options: _Options, keys: Mapping[str, str], needed: Collection[str], spelled: Mapping[str, str]
+    err: Console,
+    course: Course,
+    options: _Options,
+    keys: Mapping[str, str],
+    needed: Collection[str],
+    spelled: Mapping[str, str],
 ) -> _Options:
     """Maps each parameter in `keys` to its value in the course file or its default path, and prints these values.
 
@@ -154,10 +170,10 @@ def _from_course(
         keys: maps each parameter that the command line leaves open to its key in [instructor].
         spelled: maps each parameter to its name on the command line, such as `--out`, for error messages.
     """
-    path, parts = options["course"], names(options.get("parts", ""))
-    table = InstructorTable(path)
+    parts = names(options.get("parts", ""))
+    table = course.instructor
     if not parts and "submissions" in options:
-        parts = [*load_course(path).parts]
+        parts = [*rules_of(course).parts]
     values = {name: table.value(key, parts, spelled[name]) for name, key in keys.items()}
     found = {name: value for name, value in values.items() if value is not None}
     lacking = [name for name in _lacking(options | found, needed) if name in keys]
@@ -169,9 +185,9 @@ def _from_course(
         filled |= late_options
         if late_options:
             defaults["submitted"] = late_options["submitted"]
-    _check_secret(path, options | found, defaults)
-    _say_values(err, f"from {path}", found, keys)
-    _say_values(err, f"by default for {path}", defaults, keys)
+    _check_secret(course, options | found, defaults)
+    _say_values(err, f"from {course.path}", found, keys)
+    _say_values(err, f"by default for {course.path}", defaults, keys)
     return filled
 
 
@@ -181,7 +197,7 @@ def _keep_private(err: Console, options: _Options) -> None:
         keep_private(err, options["course"], results=options.get("grades"), besides=own_paths)
 
 
-def _check_secret(course: Path, options: _Options, defaults: _Options) -> None:
+def _check_secret(course: Course, options: _Options, defaults: _Options) -> None:
     secret = (options | defaults).get("hidden_seed_file")
     if secret and not options.get("dry_run"):
         check_secret(course, secret, is_default="hidden_seed_file" in defaults)
@@ -227,10 +243,10 @@ def _default_late_list(
     lists = ", ".join(sorted(str(path) for path in paths if path))
     if not lists:
         return {}
-    class_places = {_place(table, "submissions", part) for part in parts or [""]} - {None}
+    class_places = {_resolved(table.place("submissions", part)) for part in parts or [""]} - {None}
     sources = {_without_revision(source).resolve() for source in options["submissions"] or ()}
     has_own_work = any(place in class_places for source in sources for place in (source, *source.parents))
-    is_into_own_results = options["out"] and options["out"].resolve() == _place(table, "results")
+    is_into_own_results = options["out"] and options["out"].resolve() == _resolved(table.place("results"))
     # The list is about the class. A command that names other work and other results has no use for it.
     if is_complete and not has_own_work and not is_into_own_results:
         warn(err, f"{lists} is ignored, because other work is graded into another folder; to apply it, use --submitted")
@@ -244,8 +260,7 @@ def _default_late_list(
     return {"submitted": _common_path(paths, parts, "--submitted"), _OPTIONAL_LIST: is_optional}
 
 
-def _place(table: InstructorTable, key: str, part: str = "") -> Path | None:
-    path = table.value(key, [part], "") or table.default(key, part)
+def _resolved(path: Path | None) -> Path | None:
     return path.resolve() if path else None
 
 

@@ -13,6 +13,7 @@ from tester.base.material import LABS, material_root
 from tester.base.shell_words import quoted, relative
 from tester.clusters.run import reference_root
 from tester.course.commands import on_os_error, say
+from tester.course.rules.course_file import NO_COURSE
 from tester.instructor import correct_designs, mutants
 from tester.instructor.course_secret import keep_private
 from tester.instructor.planted_changes import CORRECT
@@ -56,7 +57,7 @@ def plant(
       tester plant double-vote .raftlab/planted/double-vote
     """
     console = Console(highlight=False)
-    keep_private(console, None)
+    keep_private(console, NO_COURSE)
     mutant = _find(name)
     for package in PACKAGES:
         if (folder / package).exists():

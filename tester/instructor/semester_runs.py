@@ -12,14 +12,14 @@ from typing import NamedTuple
 
 from rich.console import Console
 
-from tester.base.course_parts import FILE, active_course
+from tester.base.course_parts import FILE
 from tester.course.commands import say, warn
+from tester.course.rules.course_file import Course
 from tester.course.rules.course_rules import Rules, default_runs_in
 from tester.course.rules.run_counts import DEFAULT_RUNS
 from tester.course.rules.runs_sentence import runs_sentence
 from tester.course.runs.grades_database import stored_fact
 from tester.course.update.marker import marker_in
-from tester.instructor.instructor_table import path_in
 
 __all__ = ["SemesterRuns", "runs_for_grading", "runs_for_students"]
 
@@ -30,26 +30,25 @@ class SemesterRuns(NamedTuple):
     default: int = DEFAULT_RUNS
     folder: Path | None = None
 
-    def announce(self, console: Console, rules: Rules, course: Path | None, set_by: str = "") -> None:
+    def announce(self, console: Console, rules: Rules, course: Course, set_by: str = "") -> None:
         """Prints the numbers of runs in the `rules` of the active `course`. `set_by` is as for `runs_sentence`."""
         say(console, runs_sentence(rules, course, set_by=set_by, recorded_in=self.folder))
-        if self.default != DEFAULT_RUNS and not set_by and "runs" not in active_course():
+        if self.default != DEFAULT_RUNS and not set_by and "runs" not in course.data:
             warn(
                 console,
                 f"a command that does not find {self.folder} uses today's default of {DEFAULT_RUNS} runs; to keep the "
-                f"semester's number everywhere, write `runs = {self.default}` at the top of {course or FILE}",
+                f"semester's number everywhere, write `runs = {self.default}` at the top of {course.path or FILE}",
             )
 
 
-def runs_for_grading(course: Path | None, results: Path) -> SemesterRuns:
+def runs_for_grading(course: Course, results: Path) -> SemesterRuns:
     """Returns the number for a grading into `results`. A new folder follows what the course's lab tells students."""
-    return _first_recorded([results, course and path_in(course, "lab")])
+    return _first_recorded([results, course.instructor.place("lab")])
 
 
-def runs_for_students(course: Path | None, lab: Path | None = None) -> SemesterRuns:
+def runs_for_students(course: Course, lab: Path | None = None) -> SemesterRuns:
     """Returns the number for handouts, for an autograder, or for a release into `lab`."""
-    of_course = [] if course is None else [path_in(course, "results"), path_in(course, "lab")]
-    return _first_recorded([lab, *of_course])
+    return _first_recorded([lab, course.instructor.place("results"), course.instructor.place("lab")])
 
 
 def _first_recorded(folders: Iterable[Path | None]) -> SemesterRuns:

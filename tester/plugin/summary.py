@@ -10,7 +10,7 @@ from collections.abc import Iterable, Iterator, Sequence
 
 import pytest
 
-from tester.base.course_parts import course_races, course_risk_cost
+from tester.base.course_parts import active_course
 from tester.base.terminal_excerpt import clipped
 from tester.base.text import listed, some, wrapped_lines
 from tester.engine.risks import cost_sentence, is_only_risk
@@ -161,7 +161,7 @@ def _points_lines(reporter: pytest.TerminalReporter, failed: Sequence[FailedRun]
     config = reporter.config
     clock = config.stash[SETTINGS].options.clock
     lines = list(points.summary(reporter.stats, clock, with_time=config.get_verbosity() > 0))
-    if lines and course_races() == "off" and any(run.verdict.breaks(NO_RACE) for run in failed):
+    if lines and active_course().races == "off" and any(run.verdict.breaks(NO_RACE) for run in failed):
         lines.append("data races count here only because of --race; they cost no points when you are graded")
     return lines
 
@@ -177,7 +177,7 @@ def _shared_report_lines(group: Sequence[FailedRun]) -> Iterator[str]:
         yield f"  {run.source.head_line}: {clipped(run.verdict.text)}"
     # The same violation may cost all points in one test, and only some in another.
     harmless = [run for run in group if is_only_risk(run.verdict)]
-    if 0 < len(harmless) < len(group) and (cost := cost_sentence(harmless[0].verdict, course_risk_cost())):
+    if 0 < len(harmless) < len(group) and (cost := cost_sentence(harmless[0].verdict, active_course().risk_cost)):
         yield f"In {some([run.source.head_line for run in harmless])}, {cost}."
 
 

@@ -20,7 +20,7 @@ from labrpc.base.random_streams import Streams
 from labrpc.simulation.disturbance import Disturbance
 from labrpc.virtual.busy_threads import busy_listeners
 from labrpc.virtual.untrusted_child import Bounds
-from tester.base.course_parts import active_course, added_tests, use_course
+from tester.base.course_parts import active_course, use_course
 from tester.clusters.cluster import Cluster
 from tester.clusters.run import Options, Run
 from tester.parts import course_folder
@@ -92,7 +92,7 @@ def pytest_collection_finish() -> None:
 
 def pytest_runtest_teardown() -> None:
     """A command that ran in this process may have loaded a course, and with its settings, tests and solution."""
-    if active_course() or course_folder() is not None or added_tests():
+    if active_course().path or course_folder() is not None:
         use_course(None)
 
 

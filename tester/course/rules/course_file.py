@@ -1,27 +1,29 @@
-"""Reads the grading rules in `course.toml`, on its three levels: the course, a part and a test.
+"""Loads course.toml into a `Course`. A command does so once, and passes that value on.
 
     the top of the file --inherited by--> [part.2A] --inherited by--> [test.test_re_election]
 
-Every key in the file is optional. An unknown key or an invalid value is an error that names the key. The table
-[instructor] holds no rules, and is not read here.
+Every key in the file is optional. An unknown key or an invalid value is an error that names the key. Loading imports no
+test, so whether a [test.NAME] exists is checked later, by `rules_of`.
 """
 
 from __future__ import annotations
 
 import datetime
 import zoneinfo
-from collections.abc import Collection, Iterator, Mapping, Sequence
-from dataclasses import dataclass
-from typing import Any, NamedTuple
+from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import dataclass, field, replace
+from pathlib import Path
+from typing import Any
 
 from labrpc.errors import UsageError
-from tester.base.course_parts import KEYS, RISK_COST
-from tester.course.rules.course_table import INSTRUCTOR, CourseTable, suggestion
+from tester.base.course_parts import KEYS, Declarations, active_course, use_course
+from tester.base.course_table import INSTRUCTOR, CourseTable, suggestion
+from tester.course.rules.instructor_table import InstructorTable
 from tester.course.rules.point_rules import POLICIES, VISIBILITIES, LateRule
 from tester.course.rules.run_counts import table_names
 from tester.parts import PARTS
 
-__all__ = ["CourseFile", "CourseSettings", "Inherited"]
+__all__ = ["NO_COURSE", "Course", "Inherited", "course_from", "load_course"]
 
 _MOST_RUNS = 100_000
 _MOST_POINTS = 1_000_000
@@ -43,17 +45,6 @@ class Inherited:
     policy_at: str = ""
     threshold_at: str = ""
 
-    def overridden_by(self, table: CourseTable) -> Inherited:
-        policy = table.word("policy", self.policy, POLICIES)
-        return Inherited(
-            runs=table.whole_or_word("runs", self.runs, 1, _MOST_RUNS, table_names()),
-            policy=policy,
-            threshold=table.number("threshold", self.threshold, 0, 1, above=True),
-            visibility=table.word("visibility", self.visibility, VISIBILITIES),
-            policy_at=table.at("policy") if "policy" in table.data else self.policy_at,
-            threshold_at=table.at("threshold") if "threshold" in table.data else self.threshold_at,
-        )
-
     def checked_threshold(self) -> float:
         """Returns the value for `TestRule.threshold`. Raises `UsageError` if the policy needs one, but none is set."""
         if self.policy != "threshold":
@@ -63,96 +54,132 @@ class Inherited:
         return self.threshold
 
 
-class CourseSettings(NamedTuple):
-    """The settings for the whole course. `Rules` explains most of them."""
+@dataclass(frozen=True)
+class _PartSettings:
+    """A table such as [part.2A]. `overrides` has the fields of `Inherited` that the table sets."""
 
-    parts: list[str]
-    inherited: Inherited
+    overrides: Mapping[str, Any] = field(default_factory=dict)
+    due: datetime.datetime | None = None
+    notice: str = ""
+
+
+@dataclass(frozen=True)
+class _TestSettings:
+    """A table such as [test.test_re_election]. `overrides` has the fields of `Inherited` that the table sets."""
+
+    overrides: Mapping[str, Any] = field(default_factory=dict)
+    points: float | None = None
+
+
+@dataclass(frozen=True, kw_only=True)
+class Course(Declarations):
+    """The checked content of a course file. `Rules` explains the settings that it shares with this class.
+
+    Attributes:
+        parts: the list `parts`, or () if the file has none.
+        defaults: what the top of the file passes on to all parts.
+        due: the due date of the parts that have none of their own.
+        of_part, of_test: the settings of the parts and of the tests that have a table.
+    """
+
+    name: str
+    parts: tuple[str, ...]
+    defaults: Inherited
     timezone: zoneinfo.ZoneInfo | None
     due: datetime.datetime | None
     late: LateRule
     slip_days: int | None
-    risk_cost: float
-    notices: Mapping[str, str]
+    notice: str
+    of_part: Mapping[str, _PartSettings]
+    of_test: Mapping[str, _TestSettings]
+    instructor: InstructorTable
 
+    @property
+    def folder(self) -> Path:
+        """The folder of the file. `NO_COURSE` has none."""
+        assert self.path is not None
+        return self.path.parent
 
-class _PartSettings(NamedTuple):
-    inherited: Inherited
-    due: datetime.datetime | None
+    @property
+    def where(self) -> str:
+        """The beginning of a message about the file."""
+        return "" if self.path is None else f"{self.path}: "
 
+    def inherited_by(self, part: str, test: str) -> Inherited:
+        of_part = replace(self.defaults, **self.of_part.get(part, _PartSettings()).overrides)
+        return replace(of_part, **self.of_test.get(test, _TestSettings()).overrides)
 
-class _TestSettings(NamedTuple):
-    inherited: Inherited
-    points: float
+    def due_of(self, part: str) -> datetime.datetime | None:
+        return self.of_part.get(part, _PartSettings()).due or self.due
 
-
-class CourseFile:
-    """The parsed TOML `data` of a course file. A mistake raises a `UsageError` whose message begins with `where`."""
-
-    def __init__(self, data: dict[str, Any], where: str) -> None:
-        self._where = where
-        self._top = CourseTable(data, where)
-        self.name = self._top.text("name", "")
-        self._part_tables = self._top.tables("part")
-        self._test_tables = self._top.tables("test")
-        _check_names(self._part_tables, [*PARTS], "part", " (to define a new part, set `title` and `packages`)")
-        self._used_thresholds: set[str] = set()
-        """The places in the file whose threshold applies to one of the tests that have been read."""
-
-    def read_top(self, default_parts: list[str]) -> CourseSettings:
-        top = self._top
-        parts = top.names("parts", PARTS, default_parts)
-        inherited = Inherited().overridden_by(top)
-        timezone = top.zone("timezone")
-        due = top.date("due", timezone)
-        late, slip_days = _read_late(top.table("late"))
-        risk_cost = top.number("risk_cost", RISK_COST, 0, 1)
-        notices = {"": top.paragraphs("notice")}
-        for part, table in self._part_tables.items():
-            notices[part] = table.paragraphs("notice")
-        top.done(INSTRUCTOR, "races")  # `use_course` reads the key `races`
-        return CourseSettings(parts, inherited, timezone, due, late, slip_days, risk_cost, notices)
-
-    def read_part(self, part: str, course: CourseSettings) -> _PartSettings:
-        table = self._part_tables.get(part, CourseTable({}, self._where))
-        inherited = course.inherited.overridden_by(table)
-        due = table.date("due", course.timezone) or course.due
-        table.done(*KEYS)  # `use_course` reads the keys that declare a new part
-        return _PartSettings(inherited, due)
-
-    def read_test(self, test: str, of_part: Inherited, default_points: float) -> _TestSettings:
-        table = self._test_tables.get(test, CourseTable({}, self._where))
-        inherited = of_part.overridden_by(table)
-        points = table.number("points", default_points, 0, _MOST_POINTS)
-        table.done()
-        if inherited.policy == "threshold":
-            self._used_thresholds.add(inherited.threshold_at)
-        return _TestSettings(inherited, points)
+    def points_of(self, test: str, default: float) -> float:
+        points = self.of_test.get(test, _TestSettings()).points
+        return default if points is None else points
 
     def check_test_names(self, known: Sequence[str]) -> None:
         """Raises `UsageError` if the file has a table [test.NAME] whose name is not `known`."""
-        _check_names(self._test_tables, known, "graded test")
+        _check_names(self.of_test, known, f"{self.where}test", "graded test")
 
-    def unused_thresholds(self, parts: Collection[str], tests: Collection[str]) -> Iterator[str]:
-        """Yields a sentence for each threshold that applies to no test. Call it after all tests have been read.
 
-        Only the tables of the known `parts` and `tests` are checked, because the tests of the others were not read.
-        """
-        tables = [self._top]
-        tables += [table for part, table in self._part_tables.items() if part in parts]
-        tables += [table for test, table in self._test_tables.items() if test in tests]
-        for table in tables:
-            place = table.at("threshold")
-            if "threshold" in table.data and place not in self._used_thresholds:
-                yield f'{place} has no effect: none of its tests has policy = "threshold"'
+def load_course(path: Path | None) -> Course:
+    """Reads and checks the course file at `path`, and makes it the active course. None stands for no course.
 
-    def unused_late_rule(self, course: CourseSettings) -> Iterator[str]:
-        """Yields a sentence if the table [late] sets something, but never deducts any points."""
-        sets_something = course.late != LateRule() or course.slip_days
-        if sets_something and not course.late.percent_per_day:
-            yield (
-                f"{self._where}[late] has no effect without percent_per_day; add a line such as `percent_per_day = 10`"
-            )
+    Raises:
+        UsageError: the file cannot be read, or has an error.
+    """
+    use_course(path)
+    return course_from(active_course())
+
+
+def course_from(declared: Declarations) -> Course:
+    """Checks the rest of a course file, whose `declared` parts must be active. Raises `UsageError` for a mistake."""
+    instructor = InstructorTable(declared.data, declared.path)  # first, since it can say where one of its keys belongs
+    top = CourseTable.top_of(declared.data, declared.path)
+    part_tables = top.tables("part")
+    _check_names(part_tables, [*PARTS], top.at("part"), "part", " (to define a new part, set `title` and `packages`)")
+    timezone = top.zone("timezone")
+    late, slip_days = _read_late(top.table("late"))
+    course = Course(
+        **vars(declared),
+        name=top.text("name", ""),
+        parts=top.names("parts", PARTS),
+        defaults=Inherited(**_overrides_in(top)),
+        timezone=timezone,
+        due=top.date("due", timezone),
+        late=late,
+        slip_days=slip_days,
+        notice=top.paragraphs("notice"),
+        of_part={part: _read_part(table, timezone) for part, table in part_tables.items()},
+        of_test={test: _read_test(table) for test, table in top.tables("test").items()},
+        instructor=instructor,
+    )
+    top.done(INSTRUCTOR, "races", "risk_cost")  # the last two are among the declarations
+    return course
+
+
+def _overrides_in(table: CourseTable) -> dict[str, Any]:
+    """Returns the fields of `Inherited` that `table` sets."""
+    values = {
+        "policy": table.word("policy", Inherited.policy, POLICIES),
+        "runs": table.whole_or_word("runs", 1, _MOST_RUNS, table_names()),
+        "threshold": table.number("threshold", None, 0, 1, above=True),
+        "visibility": table.word("visibility", Inherited.visibility, VISIBILITIES),
+    }
+    places = {f"{key}_at": table.at(key) for key in ("policy", "threshold") if key in table.data}
+    return {key: value for key, value in values.items() if key in table.data} | places
+
+
+def _read_part(table: CourseTable, timezone: zoneinfo.ZoneInfo | None) -> _PartSettings:
+    notice = table.paragraphs("notice")
+    settings = _PartSettings(_overrides_in(table), table.date("due", timezone), notice)
+    table.done(*KEYS)  # `use_course` reads the keys that declare a new part
+    return settings
+
+
+def _read_test(table: CourseTable) -> _TestSettings:
+    settings = _TestSettings(_overrides_in(table), table.number("points", None, 0, _MOST_POINTS))
+    table.done()
+    return settings
 
 
 def _read_late(table: CourseTable) -> tuple[LateRule, int | None]:
@@ -169,9 +196,12 @@ def _read_late(table: CourseTable) -> tuple[LateRule, int | None]:
     return rule, slip_days
 
 
-def _check_names(tables: Mapping[str, CourseTable], known: Sequence[str], what: str, hint: str = "") -> None:
-    """Raises `UsageError` for the first of `tables` whose name is not `known`. `what` says what such a name denotes."""
-    for name, table in tables.items():
+def _check_names(names: Iterable[str], known: Sequence[str], table: str, what: str, hint: str = "") -> None:
+    """Raises `UsageError` for the first of the `names` in `table` that is not `known`. `what` says what they denote."""
+    for name in names:
         if name not in known:
-            place = table.where + table.path.removesuffix(".")
-            raise UsageError(f"{place}: there is no {what} {name}{hint}{suggestion(name, known)}")
+            raise UsageError(f"{table}.{name}: there is no {what} {name}{hint}{suggestion(name, known)}")
+
+
+NO_COURSE = course_from(Declarations())
+"""What a command uses if it has no course file: the default rules, and no paths."""

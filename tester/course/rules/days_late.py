@@ -11,9 +11,7 @@ import functools
 import math
 import zoneinfo
 
-from labrpc.errors import UsageError
-
-__all__ = ["DAY_S", "days_between", "days_in", "depends_on_zone", "in_zone", "shown_days", "time_after"]
+__all__ = ["DAY_S", "days_between", "days_in", "depends_on_zone", "shown_days", "time_after"]
 
 DAY_S = 86_400.0
 _HOUR_S = 3600.0
@@ -76,18 +74,3 @@ def depends_on_zone(due: datetime.datetime, at: float) -> bool:
 @functools.cache
 def _zones() -> list[zoneinfo.ZoneInfo]:
     return [zoneinfo.ZoneInfo(name) for name in zoneinfo.available_timezones()]
-
-
-def in_zone(time: datetime.datetime, zone: datetime.tzinfo, where: str) -> datetime.datetime:
-    """Interprets a `time` without a UTC offset as local time in `zone`.
-
-    Raises:
-        UsageError: because of a clock change, that local time occurs twice or never.
-    """
-    first, second = (time.replace(tzinfo=zone, fold=fold) for fold in (0, 1))
-    if first.utcoffset() != second.utcoffset():
-        raise UsageError(
-            f"{where}: {time} occurs twice or never in {zone}, because the clocks change then; add a UTC offset, such "
-            "as +02:00"
-        )
-    return first

@@ -13,7 +13,7 @@ from pathlib import Path
 
 from labrpc.base.systems import CAN_FORK
 from labrpc.hosts.fork_server import shared_fork_server
-from tester.base.course_parts import course_races
+from tester.base.course_parts import active_course
 from tester.clusters.run import Options, protections
 from tester.engine import code_fingerprint as fingerprint
 from tester.engine.graded import GradedTest, graded_tests
@@ -54,7 +54,7 @@ def options(solution: Path) -> Options:
         UsageError: this machine does not support them.
     """
     return Options(
-        servers="processes" if CAN_FORK else "threads", solution=solution, sandbox=CAN_FORK, races=course_races()
+        servers="processes" if CAN_FORK else "threads", solution=solution, sandbox=CAN_FORK, races=active_course().races
     )
 
 
@@ -73,7 +73,7 @@ def graded_here(part: str) -> list[GradedTest]:
 def suite_digest(*, with_data: bool = True) -> str:
     """Hashes the graded tests and all code that can affect their results. The hash is the same on every Python."""
     digest = fingerprint.with_tests(*ENTRIES, with_data=with_data)
-    return f"{digest}+races" if course_races() == "fail" else digest
+    return f"{digest}+races" if active_course().races == "fail" else digest
 
 
 def suite_here(why_not: str) -> str:

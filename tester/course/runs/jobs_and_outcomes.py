@@ -8,7 +8,7 @@ from pathlib import Path
 
 import msgspec
 
-from tester.base.course_parts import course_races
+from tester.base.course_parts import active_course
 from tester.clusters.run import Options, Plan
 from tester.engine.result import Result
 from tester.engine.risks import earlier_rule
@@ -36,7 +36,7 @@ class Job:
 
     def replay_command(self, solution: Path | None = None, *, ignores_risks: bool = False) -> str:
         """Returns the command with which a student repeats this run. The path `solution` is shown as it was given."""
-        spec = RunSpec(self.test, self.seed, Options(races=course_races()), Plan(waives_risks=ignores_risks))
+        spec = RunSpec(self.test, self.seed, Options(races=active_course().races), Plan(waives_risks=ignores_risks))
         return spec.command(None, *(("--solution", str(solution)) if solution else ()))
 
 

@@ -24,7 +24,8 @@ from typing import Any
 
 from labrpc.errors import HarnessError
 from labrpc.storage.files import replacing
-from tester.course.rules.course_rules import load_course
+from tester.course.rules.course_file import load_course
+from tester.course.rules.course_rules import Rules, rules_of
 from tester.course.runs.grades_database import Store
 from tester.engine.interrupts import STOPPED
 from tester.engine.worker_count import worker_count
@@ -70,8 +71,8 @@ def run(root: Path) -> dict[str, Any]:
     """
     source = root / "source"
     settings = json.loads((source / "settings.json").read_text(encoding="utf-8"))
-    zone = load_course(source / "course.toml", parts=settings["parts"]).timezone
-    late = days_late(root / "submission_metadata.json", zone)
+    rules = rules_of(load_course(source / "course.toml"), parts=settings["parts"], runs=settings["runs"])
+    late = days_late(root / "submission_metadata.json", rules.timezone)
     with tempfile.TemporaryDirectory(prefix="raftlab-grade-") as temporary:
         work = Path(temporary)
         _copy(root / "submission", work / "submissions" / NAME)
@@ -92,7 +93,7 @@ def run(root: Path) -> dict[str, Any]:
         if code not in (*_GRADED, STOPPED):
             raise HarnessError(f"tester grade ended with exit code {code}")
         if code != 0:
-            _score_finished_runs(work / "out", source / "course.toml", settings)
+            _score_finished_runs(work / "out", rules)
         results: dict[str, Any] = json.loads((work / "out" / "submissions" / NAME / "results.json").read_bytes())
         return results
 
@@ -131,11 +132,11 @@ def _run_with_timeout(command: Sequence[str], limit_s: float, folder: Path) -> i
         return code if code in _GRADED else STOPPED
 
 
-def _score_finished_runs(out: Path, course: Path, settings: dict[str, Any]) -> None:
+def _score_finished_runs(out: Path, rules: Rules) -> None:
     with Store(out) as store:
         if not store.submissions() and not store.refusals():
             raise HarnessError("the time limit was reached before anything was graded")
-        points = write(store, load_course(course, parts=settings["parts"], runs=settings["runs"]), out, settle=True)
+        points = write(store, rules, out, settle=True)
     for score in points.scores.values():
         if score.shortfall:
             print(score.shortfall, _FOR_FINAL_POINTS, sep="\n")

@@ -14,6 +14,7 @@ mention a file, the release stops.
     given_raft.py     adds the reference Raft, after the last deadline of part 2
     trial_runs.py     runs the course's own tests once on its solution
     write_release.py  writes the tree to disk
+    lab_commands.py   gives the tree to `tester new` and `tester update`
 
 With --wheel, `tester.course.update.students_wheel` packs the tree, and wheel_checks.py checks the wheel.
 """

@@ -19,6 +19,7 @@ from raftlab.labs import is_lab
 from tester.base.course_parts import FILE, course_files
 from tester.base.text import some
 from tester.course.commands import on_os_error
+from tester.course.rules.course_file import Course
 from tester.course.update.handout_headers import HANDOUTS, handout_of
 from tester.course.update.marker import digest_of, marker_in
 from tester.instructor.release.page_comments import myst_comments, without_comments
@@ -31,7 +32,7 @@ __all__ = ["course_pages", "page_warnings", "withheld_files"]
 _PAGE_OF_A_HANDOUT = re.compile(rf"{HANDOUTS}/[0-9][a-z]?(-[^/]*)?\.md")
 
 
-def course_pages(manifest: Manifest, course: Path | None, parts: Collection[str] = ()) -> dict[str, bytes]:
+def course_pages(manifest: Manifest, course: Course, parts: Collection[str] = ()) -> dict[str, bytes]:
     """Returns the pages of the active `course` without comments, and the files that they link to, by path in the lab.
 
     If `parts` are given, the pages of other parts are left out.
@@ -39,14 +40,14 @@ def course_pages(manifest: Manifest, course: Path | None, parts: Collection[str]
     Raises:
         UsageError: a file cannot be read, or a page is not UTF-8 or does not close a comment.
     """
-    if course is None:
+    if course.path is None:
         return {}
     released = manifest.released()
-    available = [path for path in _own_documents(course.parent) if is_among(path, parts)]
+    available = [path for path in _own_documents(course.folder) if is_among(path, parts)]
     queue = [path for path in available if path in released or _is_page_of_a_handout(path)]
     pages = {}
     for path in queue:  # the loop appends the files that it finds links to
-        content = _read(course.parent / path)
+        content = _read(course.folder / path)
         if path not in pages and not _is_copy(manifest, path, content):
             pages[path] = without_comments(path, content)
             queue += [target for target in linked_paths(path, pages[path]).values() if target in available]
@@ -65,9 +66,9 @@ def _is_page_of_a_handout(path: str) -> bool:
     return bool(_PAGE_OF_A_HANDOUT.fullmatch(path)) and handout_of(path) in ("0", *TABLE)
 
 
-def page_warnings(manifest: Manifest, course: Path | None, tree: Collection[str]) -> Iterator[str]:
+def page_warnings(manifest: Manifest, course: Course, tree: Collection[str]) -> Iterator[str]:
     """Names the course's pages that replace raftlab's, and the files that seem meant for students but are left out."""
-    if course is None:
+    if course.path is None:
         return
     pages = course_pages(manifest, course)
     if replaced := sorted(pages.keys() & manifest.released()):
@@ -91,11 +92,11 @@ def page_warnings(manifest: Manifest, course: Path | None, tree: Collection[str]
             )
 
 
-def withheld_files(manifest: Manifest, course: Path, tree: Collection[str]) -> list[str]:
+def withheld_files(manifest: Manifest, course: Course, tree: Collection[str]) -> list[str]:
     """Returns the course's files that seem meant for students, but are not in the lab with the paths `tree`."""
     used = {*course_pages(manifest, course), *(path for path in tree if path not in manifest.places)}
     later_packages = {*PACKAGES} - {path.partition("/")[0] for path in tree}  # a small lab gets them with their parts
-    paths = _meant_for_students(manifest, course.parent)
+    paths = _meant_for_students(manifest, course.folder)
     return [path for path in paths if path not in used and path.partition("/")[0] not in later_packages]
 
 

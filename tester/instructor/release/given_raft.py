@@ -11,18 +11,16 @@ import re
 import time
 from collections.abc import Collection, Iterator
 from dataclasses import replace
-from pathlib import Path
 from typing import NamedTuple
 
 from rich.console import Console
 
 from labrpc.errors import UsageError
-from tester.base.course_parts import active_course
 from tester.course.commands import say, warn
-from tester.course.rules.course_rules import Rules, load_course
+from tester.course.rules.course_file import Course
+from tester.course.rules.course_rules import Rules, rules_of
 from tester.course.rules.days_late import time_after
 from tester.course.update.changes import GIVEN_RAFT, Release
-from tester.instructor.instructor_table import is_set
 from tester.instructor.similar.similar_code import skeleton_and_reference
 from tester.instructor.term.extensions import extended_deadlines
 from tester.parts import PARTS, is_raft_part
@@ -50,8 +48,8 @@ class _Deadline(NamedTuple):
         return f"{datetime.datetime.fromtimestamp(at, zone):%Y-%m-%d %H:%M %Z}"
 
 
-def is_raft_due(course: Path | None) -> bool:
-    return course is not None and is_set(course, "given_raft") and not _awaited(course)
+def is_raft_due(course: Course) -> bool:
+    return bool(course.instructor.value("given_raft")) and not _awaited(course)
 
 
 def with_given_raft(release: Release) -> Release:
@@ -61,9 +59,9 @@ def with_given_raft(release: Release) -> Release:
     return replace(release, files={**release.files, **given})
 
 
-def announce_raft(console: Console, course: Path | None, tree: Collection[str]) -> None:
+def announce_raft(console: Console, course: Course, tree: Collection[str]) -> None:
     """Says that the lab with the paths `tree` has the solution of part 2, or else what the course is waiting for."""
-    if course is None or not is_set(course, "given_raft"):
+    if not course.instructor.value("given_raft"):
         return
     if not any(path.startswith(GIVEN_RAFT) for path in tree):
         warn(
@@ -75,7 +73,7 @@ def announce_raft(console: Console, course: Path | None, tree: Collection[str]) 
     say(console, f"  {_about_late_work(course)}", "bold red")
 
 
-def _awaited(course: Path) -> str:
+def _awaited(course: Course) -> str:
     """Returns the reason why students must not have the Raft yet, with a remedy, or "" if they may have it."""
     try:
         deadlines = [*_deadlines(course)]
@@ -90,27 +88,28 @@ def _awaited(course: Path) -> str:
     )
 
 
-def _deadlines(course: Path) -> Iterator[_Deadline]:
+def _deadlines(course: Course) -> Iterator[_Deadline]:
     """Yields the deadlines of the course's parts 2. Raises `UsageError` if one has none, or a list is unreadable."""
-    assigned = load_course(course).parts
+    assigned = rules_of(course).parts
     for part in [*filter(is_raft_part, PARTS)]:
         # A part with a date of its own is planned, even if it has not been added to `parts` yet.
-        if part not in assigned and "due" not in active_course().get("part", {}).get(part, {}):
+        has_own_date = part in course.of_part and course.of_part[part].due
+        if part not in assigned and not has_own_date:
             continue
-        rules = load_course(course, parts=[part])
+        rules = rules_of(course, parts=[part])
         due = rules.due_at(part)
         if due is None:
-            raise UsageError(f"part {part} has no due date; set part.{part}.due in {course}")
+            raise UsageError(f"part {part} has no due date; set part.{part}.due in {course.path}")
         yield _Deadline(part, rules, max([due, *extended_deadlines(course, rules, part)]))
 
 
-def _about_late_work(course: Path) -> str:
+def _about_late_work(course: Course) -> str:
     deadlines = [*_deadlines(course)]
     if not deadlines:
         return "your course has none of the parts 2A to 2D, so there is no late work for them"
     late = deadlines[0].rules.late
     if not late.percent_per_day:
-        return f"late work for part 2 is still accepted, and {course} deducts nothing for it"
+        return f"late work for part 2 is still accepted, and {course.path} deducts nothing for it"
     if late.most_percent < 100:
         return f"late work for part 2 is still accepted, and loses at most {late.most_percent:g}% of its points"
     days_with_points = math.ceil(100 / late.percent_per_day) - 1

@@ -12,8 +12,8 @@ from tester.base.course_parts import FILE as COURSE
 from tester.base.material import SKELETON
 from tester.base.text import listed, some
 from tester.course.commands import say, warn
+from tester.course.rules.course_file import Course
 from tester.course.update.marker import MARKER, read_marker
-from tester.instructor.instructor_table import published_files
 from tester.instructor.release.file_texts import FileTexts
 from tester.instructor.release.folder_changes import FolderChanges
 from tester.instructor.release.private_texts import Passage, Private, PrivateTexts
@@ -33,9 +33,9 @@ def own_files(manifest: Manifest, tree: Mapping[str, bytes]) -> dict[str, bytes]
     return {path: tree[path] for path in sorted(tree.keys() - raftlabs_paths) if path.partition("/")[0] in places}
 
 
-def without_published(course: Path | None, tree: Mapping[str, bytes]) -> dict[str, bytes]:
+def without_published(course: Course, tree: Mapping[str, bytes]) -> dict[str, bytes]:
     """Returns `tree` without the files under `publish`, and without their copies in the file of all starter code."""
-    published = published_files(course)
+    published = course.instructor.published_files
     files = {path: tree[path] for path in tree.keys() - published}
     if published and SKELETON in files:
         sources = {path: source for path, source in json.loads(files[SKELETON]).items() if path not in published}
@@ -43,7 +43,7 @@ def without_published(course: Path | None, tree: Mapping[str, bytes]) -> dict[st
     return files
 
 
-def check_own_files(manifest: Manifest, course: Path | None, files: Mapping[str, bytes]) -> None:
+def check_own_files(manifest: Manifest, course: Course, files: Mapping[str, bytes]) -> None:
     """Raises `UsageError` if one of `files` has the secret, or has a solution, an answer or a secret test.
 
     A file under `publish` may have all of these but the secret.
@@ -51,7 +51,7 @@ def check_own_files(manifest: Manifest, course: Path | None, files: Mapping[str,
     if not files:
         return
     private = PrivateTexts(manifest, course, files)
-    published = published_files(course)
+    published = course.instructor.published_files
     errors_by_path = {}
     for path, content in sorted(files.items()):
         passages = _certain_passages(private, path, content)
@@ -67,7 +67,7 @@ def check_own_files(manifest: Manifest, course: Path | None, files: Mapping[str,
         [error for errors in errors_by_path.values() for error in errors],
         "nothing was handed out, because your files would reveal solution code, answers or secret tests; remove the "
         f"passages below, or, if students should have them, write `publish = [{paths}]` under [instructor] in "
-        f"{course or 'the --course file'}",
+        f"{course.path or 'the --course file'}",
     )
 
 
@@ -76,17 +76,17 @@ def _certain_passages(private: PrivateTexts, path: str, content: bytes) -> list[
     return [passage for passage in passages if not passage.kind.may_be_chance]
 
 
-def _passages_as_written(private: PrivateTexts, course: Path | None, path: str) -> list[Passage]:
+def _passages_as_written(private: PrivateTexts, course: Course, path: str) -> list[Passage]:
     """Searches the instructor's own copy of a page, whose line numbers differ from those in the lab."""
-    if course is None or not path.endswith(".md") or not (course.parent / path).is_file():
+    if course.path is None or not path.endswith(".md") or not (course.folder / path).is_file():
         return []
-    return _certain_passages(private, path, (course.parent / path).read_bytes())
+    return _certain_passages(private, path, (course.folder / path).read_bytes())
 
 
 def list_own_files(
     console: Console,
     manifest: Manifest,
-    course: Path | None,
+    course: Course,
     tree: Collection[str],
     files: Mapping[str, bytes],
     changes: FolderChanges,
@@ -101,7 +101,7 @@ def list_own_files(
     warnings = []
     if present_files := {**files, **changes.edited, **changes.added}:
         private = PrivateTexts(manifest, course, tree)
-        published = published_files(course)
+        published = course.instructor.published_files
         say(console, "students get these files of yours; raftlab cannot recognise private notes, so read the list:")
         for path, content in sorted(present_files.items()):
             texts = FileTexts(path, content)

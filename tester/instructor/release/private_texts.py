@@ -13,14 +13,15 @@ import re
 from collections.abc import Collection, Iterator, Mapping
 from enum import Enum
 from importlib.util import decode_source
-from pathlib import Path
 from typing import NamedTuple
 
 from tester.base.course_parts import files_of_tests
+from tester.base.course_table import INSTRUCTOR
 from tester.base.material import is_test_data
+from tester.course.rules.course_file import Course
 from tester.engine.graded import secret_tests_in
 from tester.instructor.course_secret import secret_text
-from tester.instructor.instructor_table import has_table, path_in, without_table
+from tester.instructor.course_stamp import without_table
 from tester.instructor.release.course_pages import withheld_files
 from tester.instructor.release.file_texts import FileTexts
 from tester.instructor.release.own_parts import own_secret_lines
@@ -66,14 +67,14 @@ class Passage(NamedTuple):
 class PrivateTexts:
     """The private texts of raftlab and of the active `course`, whose lab has the paths `tree`."""
 
-    def __init__(self, manifest: Manifest, course: Path | None, tree: Collection[str]) -> None:
-        self._secret = secret_text(course) if course else ""
+    def __init__(self, manifest: Manifest, course: Course, tree: Collection[str]) -> None:
+        self._secret = secret_text(course)
         self._raftlabs_lines = secret_lines(manifest)
         self._courses_lines = own_secret_lines()
         self._page_by_phrase = _answer_phrases(manifest)
         self._test_by_heading = {f"def {name}(": name for file in files_of_tests() for name in secret_tests_in(file)}
         self._file_by_test_line = _lines_of_secret_tests()
-        self._texts_by_withheld = _withheld_texts(manifest, course, tree) if course else {}
+        self._texts_by_withheld = _withheld_texts(manifest, course, tree) if course.path else {}
 
     def passages_in(self, path: str, texts: Mapping[str, str]) -> list[Passage]:
         """Searches the file `path`, whose `texts` are those of `FileTexts`."""
@@ -133,21 +134,21 @@ def _lines_of_secret_tests() -> dict[str, str]:
     return {line: file for line, file in file_by_line.items() if len(line) >= SUBSTANTIAL and line not in public_code}
 
 
-def _withheld_texts(manifest: Manifest, course: Path, tree: Collection[str]) -> dict[str, list[str]]:
+def _withheld_texts(manifest: Manifest, course: Course, tree: Collection[str]) -> dict[str, list[str]]:
     """Maps each file of the course that students do not get to its texts. A short file says too little to count."""
     data_paths = [path for paths in students_data().withheld.values() for path in paths]
     paths = [*withheld_files(manifest, course, tree), *data_paths, "exceptions.csv"]
-    files = [course.parent / path for path in paths]
-    if results := path_in(course, "results"):
+    files = [course.folder / path for path in paths]
+    if results := course.instructor.place("results"):
         files += [results / name for name in _TABLES_OF_RESULTS]
     texts_by_file = {}
     for file in files:
         with contextlib.suppress(OSError):  # a course need not have results or exceptions
             texts_by_file[str(file)] = _texts_of(file.read_bytes())
-    rules = course.read_bytes()
-    has_comments = rules.count(b"#") > without_table(course).count(b"#")
-    if has_comments or has_table(course):
-        texts_by_file[f"{course}, including the comments and settings that students do not get"] = _texts_of(rules)
+    has_comments = course.content.count(b"#") > without_table(course.data).count(b"#")
+    if has_comments or INSTRUCTOR in course.data:
+        name = f"{course.path}, including the comments and settings that students do not get"
+        texts_by_file[name] = _texts_of(course.content)
     return {file: texts for file, texts in texts_by_file.items() if sum(map(len, texts)) >= SUBSTANTIAL}
 
 

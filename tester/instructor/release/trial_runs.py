@@ -14,12 +14,13 @@ from rich.console import Console
 
 from labrpc.base.verdict import Verdict
 from raftlab.labs import is_lab
-from tester.base.course_parts import course_files, course_races
+from tester.base.course_parts import active_course, course_files
 from tester.base.material import LABS, reference_root
 from tester.base.shell_words import relative
 from tester.base.text import shortened
 from tester.clusters.run import Options
 from tester.course.commands import say, warn
+from tester.course.rules.course_file import Course
 from tester.engine import interrupts
 from tester.engine.attempt import Attempt, execute
 from tester.engine.graded import GradedTest, tests_in
@@ -34,14 +35,14 @@ _WALL_S = 60.0
 _LONGEST_ERROR = 300
 
 
-def try_own_tests(console: Console, course: Path | None) -> None:
+def try_own_tests(console: Console, course: Course) -> None:
     """Warns of each graded test of the active `course` that crashes or fails.
 
     It refuses nothing, because a course may test something that its solution lacks.
     """
-    if course is None:
+    if course.path is None:
         return
-    folder = course.parent.resolve()
+    folder = course.folder.resolve()
     tests = [test for file in course_files(LABS).values() for test in tests_in(file) if test.part and not test.skip]
     passed = 0
     for test in tests:
@@ -76,7 +77,7 @@ def _solution_of(folder: Path, part: str) -> Path | None:
 
 
 def _run_once(test: GradedTest, solution: Path | None) -> Attempt:
-    spec = RunSpec(test.node_id, _SEED, Options(solution=solution, races=course_races()))
+    spec = RunSpec(test.node_id, _SEED, Options(solution=solution, races=active_course().races))
     with contextlib.redirect_stdout(io.StringIO()):  # the command may be writing an archive to its standard output
         return execute(spec, test, during=lambda _: interrupts.limits(wall_s=_WALL_S))
 

@@ -7,12 +7,12 @@ which somebody may have edited since.
 from __future__ import annotations
 
 from collections.abc import Mapping
-from pathlib import Path
 
 from labrpc.errors import UsageError
 from tester.base.course_parts import files_of_tests
 from tester.base.material import LABS
 from tester.base.text import some
+from tester.course.rules.course_file import NO_COURSE, Course
 from tester.course.update.changes import GIVEN_RAFT
 from tester.course.update.marker import MARKER, Marker, digest_of, read_marker
 from tester.course.update.students_wheel import Wheel
@@ -27,7 +27,7 @@ from tester.parts import LAB_PACKAGES, LAB_PARTS, course_folder, part_of
 __all__ = ["check_wheel", "edited_files"]
 
 
-def check_wheel(manifest: Manifest, wheel: Wheel, course: Path | None = None) -> None:
+def check_wheel(manifest: Manifest, wheel: Wheel, course: Course = NO_COURSE) -> None:
     """Checks that the wheel has no solution line and no secret test, neither the project's nor the current course's.
 
     Raises:

@@ -186,7 +186,7 @@ class Reports:
         if file in self.files:
             return
         found = ((part, self._points.refused.get(key, {}).get(part)) for part in keys for key in keys[part])
-        refused, course = {part: refusal for part, refusal in found if refusal}, self._upload.course.name
+        refused, course = {part: refusal for part, refusal in found if refusal}, self._upload.rules.name
         if score is None:
             first = next(iter(refused.values()))
             reason = "; ".join(dict.fromkeys(refusal.reason for refusal in refused.values()))

@@ -96,7 +96,7 @@ class FilledRows:
     ) -> None:
         self._store, self._upload, self._table, self._at = store, upload, table, at
         self._scale, self._reports = scale, reports
-        self._of = sum(map(upload.course.points_of, scale.parts), Decimal(0))
+        self._of = sum(map(upload.rules.points_of, scale.parts), Decimal(0))
         self._missing_as_zero, self._with_comments, self._all_rows = missing_as_zero, with_comments, all_rows
         self._is_moodle, self._is_canvas = moodle.is_worksheet(table.columns), canvas.is_export(table)
         self.is_own_list = not (self._is_moodle or self._is_canvas)

@@ -31,6 +31,7 @@ from labrpc.base.output_paths import (
 from labrpc.errors import UsageError
 from tester.course.commands import names as split
 from tester.course.commands import on_os_error, say, warn
+from tester.course.rules.course_file import NO_COURSE, Course
 from tester.course.runs.scores import Scale
 from tester.instructor.course_defaults import with_course_defaults
 from tester.instructor.git_ignore import ignore_file
@@ -167,7 +168,7 @@ def fill(
     most: float | None = None,
     teams: Path | None = None,
     with_reports: bool = False,
-    course: Path | None = None,
+    course: Course = NO_COURSE,
     names: Path | None = None,
     missing_as_zero: bool = False,
     with_comments: bool = False,
@@ -183,7 +184,7 @@ def fill(
         most: the grade that full points are scaled to, or None to leave the points unscaled.
         teams: the path of a list of teams. It is needed only if neither the grading nor the gradebook knows the teams.
         with_reports: whether to pack the reports of the students who get points, or whose work was refused.
-        course: the path of the course file, or None for the file that the grading used.
+        course: the active course, or `NO_COURSE` to load the file that the grading used.
         names: the path of the `--names` file, which says which student a row or a submission belongs to.
         missing_as_zero: whether to write 0 into the empty cells of students without a submission.
         with_comments: whether to upload Moodle's feedback comments too, each with a summary of the points.
@@ -254,7 +255,7 @@ def fill(
 
 def _full_points(upload: Upload, parts: Sequence[str], most: float | None) -> Decimal:
     """Returns what `parts` are worth. Raises `UsageError` if these points cannot be scaled to the grade `most`."""
-    of = sum(map(upload.course.points_of, parts), Decimal(0))
+    of = sum(map(upload.rules.points_of, parts), Decimal(0))
     if most is not None and not of:
         raise UsageError(
             f"part {', '.join(parts)} is worth 0 points, which cannot be scaled to {most:g}; leave out --of, or "
@@ -372,9 +373,9 @@ def gradebook_command(
         ),
     ] = None,
     course: Annotated[
-        Path | None,
+        Course,
         typer.Option(help="The file with the course's grading rules.", show_default="the file that tester grade used"),
-    ] = None,
+    ] = NO_COURSE,
     names: Annotated[
         Path | None,
         typer.Option(
@@ -467,10 +468,10 @@ def gradebook_command(
     raise typer.Exit(1 if found.left_out or written != out else 0)
 
 
-def _keep_out_of_git(err: Console, file: Path, course: Path | None) -> None:
+def _keep_out_of_git(err: Console, file: Path, course: Course) -> None:
     """Makes git ignore a file with points, and the backups that `_write` has made of it."""
     for private_file in (file, *sorted(file.parent.glob(f"{glob.escape(file.stem)}-before*"))):
-        ignore_file(err, private_file, course)
+        ignore_file(err, private_file, course.path)
 
 
 def _check_name_of_feedback(feedback: Path, out: Path) -> None:

@@ -9,6 +9,7 @@ from pathlib import Path
 
 from labrpc.errors import UsageError
 from tester.base.text import some
+from tester.course.rules.course_file import Course, load_course
 from tester.course.rules.course_rules import Rules
 from tester.course.runs.grades_database import Store
 from tester.course.runs.scores import Scale, SubmissionScore
@@ -40,28 +41,29 @@ class Upload:
     Nothing is saved until the method `store` is called. Warnings are collected in `notes`.
 
     Args:
-        course: the path of the course file, or None for the file that the grading used.
+        course: the active course, or `NO_COURSE` to load the file that the grading used.
         names: the path of the `--names` file, which says which student a row or a submission belongs to.
 
     Raises:
         UsageError: a part was not graded, or a file is invalid.
     """
 
-    def __init__(self, store: Store, parts: Sequence[str], course: Path | None, names: Path | None) -> None:
+    def __init__(self, store: Store, parts: Sequence[str], course: Course, names: Path | None) -> None:
         self._store, self._parts, self._out, stored = store, parts, store.path.parent, stored_course(store)
         if not parts or not set(parts) <= set(stored.parts):
             raise UsageError(
                 f"--parts must name one or more of the parts graded in {self._out}: {', '.join(stored.parts)}"
             )
         self._facts, known = Facts.load(store), CourseFile.load(store)
-        self._path = course or known.find(self._out)
-        self._file = known.after(self._path, self._out, parts if course else ())
+        self._path = course.path or known.find(self._out)
+        self._course = course if self._path == course.path else load_course(self._path)
+        self._file = known.after(self._path, self._out, parts if course.path else ())
         about_file = check_course_file(store, course, self._file.parts)
-        self.course, warnings = with_todays_rules(store, Rules(stored.name, ()), self._path, self._file.parts)
+        self.rules, warnings = with_todays_rules(store, Rules(stored.name, ()), self._course, self._file.parts)
         corrected = recall_shown(self._facts, store)
         self._on_pages = self._page_details()
-        self._is_outdated = bool(corrected) or self.course.as_json() != stored.as_json()
-        self.notes = [*about_file, *corrected, *warnings, *days_that_stay(self._facts, stored, self.course)]
+        self._is_outdated = bool(corrected) or self.rules.as_json() != stored.as_json()
+        self.notes = [*about_file, *corrected, *warnings, *days_that_stay(self._facts, stored, self.rules)]
         if self._path is None and known.places:
             text = f"{known.places[-1]} is gone, so the rules and exceptions that `tester grade` last used still apply"
             self.notes.append(f"{text}; if the file has moved, give its new path with --course")
@@ -112,9 +114,9 @@ class Upload:
     def _compute_points(self) -> None:
         """Sets `self.points`, using the current rules and exceptions."""
         if self._path is not None:
-            self.notes += apply_exceptions(self._facts, self._path, self.course)
-        self.points = derive(self._facts, self.course, self._store.outcomes)
-        self._overspent = overspent(self._facts, self.course, self.points)
+            self.notes += apply_exceptions(self._facts, self._path, self.rules)
+        self.points = derive(self._facts, self.rules, self._store.outcomes)
+        self._overspent = overspent(self._facts, self.rules, self.points)
         # Without the course file that a part was graded with, the course's own tests would seem to be gone.
         known = [part for part in self._parts if (part in self._file.parts) == (self._path is not None)]
         self.notes += outdated_results(self._store, known, self.points.scores.values())
@@ -174,16 +176,16 @@ class Upload:
         now, self._facts.shown = self._facts.shown, before
         with self._store.transaction():
             self._facts.save(self._store)
-            self._file.save(self._store)
-            self._store.set_fact("course", json.dumps(self.course.as_json()))
+            self._file.save(self._store, self._course)
+            self._store.set_fact("course", json.dumps(self.rules.as_json()))
         scores, scales = self.points.scores.values(), tuple(self._facts.scales)  # the scores have the earlier scales
         is_rescaled = any(grade_cells(score) != grade_cells(replace(score, scales=scales)) for score in scores)
         if now != before or self._is_outdated or is_rescaled or self._page_details() != self._on_pages:
-            write(self._store, self.course, self._out, self._note_edit)
+            write(self._store, self.rules, self._out, self._note_edit)
             self._facts.shown = now
             self._facts.save(self._store)
         else:
-            write_roster(self._facts, self.course, self._out, self._note_edit)
+            write_roster(self._facts, self.rules, self._out, self._note_edit)
 
     def _page_details(self) -> tuple[object, ...]:
         """Returns the details on the result pages, other than points, that reading a gradebook can change.
@@ -193,7 +195,7 @@ class Upload:
         facts = self._facts
         trials = [key for key, student in facts.roster.students.items() if student.is_trial]
         teams = {part: {key: team.author for key, team in facts.roster.teams_in(part).items()} for part in self._parts}
-        return facts.roster.titles(), missing_students(facts, self.course.parts), trials, teams
+        return facts.roster.titles(), missing_students(facts, self.rules.parts), trials, teams
 
     def _note_edit(self, file: Path, copy: Path) -> None:
         self.notes.append(

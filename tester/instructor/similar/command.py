@@ -9,9 +9,8 @@ import typer
 from rich.console import Console
 
 from tester.course.commands import names, say, warn
-from tester.course.rules.course_rules import load_course
+from tester.course.rules.course_file import NO_COURSE, Course
 from tester.instructor.course_defaults import with_course_defaults
-from tester.instructor.instructor_table import is_set
 from tester.instructor.similar import similar_export
 from tester.instructor.similar.similar_code import LEAST, comparisons, pairs_in
 from tester.instructor.term.migrate import open_grading
@@ -53,13 +52,13 @@ def similar_command(
         ),
     ] = None,
     course: Annotated[
-        Path | None,
+        Course,
         typer.Option(
             help="Your course's settings file, course.toml. The command reads the defaults for its options from this "
             "file, as well as any parts that your course has added.",
             show_default=False,
         ),
-    ] = None,
+    ] = NO_COURSE,
     export: Annotated[
         Path | None,
         typer.Option(
@@ -98,10 +97,8 @@ def similar_command(
 
       tester similar --grades grades --parts 2A
     """
-    if course is not None:
-        load_course(course)
     with open_grading(grades) as store:
-        found, notes = comparisons(store, names(parts), teams, gives_raft=is_set(course, "given_raft"))
+        found, notes = comparisons(store, names(parts), teams, gives_raft=bool(course.instructor.value("given_raft")))
     commands = [] if export is None else similar_export.export(found, export)
     out = Console(highlight=False)
     for comparison in found:

@@ -6,13 +6,15 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from pathlib import Path
 
+from tester.course.rules.course_file import NO_COURSE, Course
+
 __all__ = ["ClassInput"]
 
 
 @dataclass(frozen=True)
 class ClassInput:
     submissions: Sequence[str] = ()
-    course: Path | None = None
+    course: Course = NO_COURSE
     submitted: Path | None = None
     names_file: Path | None = None
     teams: Path | None = None

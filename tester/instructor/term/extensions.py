@@ -3,16 +3,15 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
-from pathlib import Path
 
 from rich.console import Console
 
+from tester.course.rules.course_file import Course
 from tester.course.rules.course_rules import Rules
 from tester.course.rules.days_late import time_after
 from tester.course.runs.allowances import Allowance
 from tester.course.runs.grades_database import FILE
 from tester.instructor.course_defaults import saved_list
-from tester.instructor.instructor_table import InstructorTable, path_in
 from tester.instructor.intake.late_list import read_late_lists
 from tester.instructor.term.exceptions_list import exceptions_beside, extensions_in
 from tester.instructor.term.facts import Facts
@@ -21,7 +20,7 @@ from tester.instructor.term.migrate import open_store
 __all__ = ["extended_deadlines"]
 
 
-def extended_deadlines(course: Path, rules: Rules, part: str) -> Iterator[float]:
+def extended_deadlines(course: Course, rules: Rules, part: str) -> Iterator[float]:
     """Yields the deadline that each extension gives for `part`, in seconds since 1970.
 
     `rules` must have only that part, with a due date.
@@ -34,19 +33,19 @@ def extended_deadlines(course: Path, rules: Rules, part: str) -> Iterator[float]
         yield allowance.until or time_after(due, allowance.extension, rules.timezone)
 
 
-def _in_exceptions(course: Path, rules: Rules, part: str) -> list[Allowance]:
-    if path := exceptions_beside(course):
+def _in_exceptions(course: Course, rules: Rules, part: str) -> list[Allowance]:
+    if path := exceptions_beside(course.path):
         return extensions_in(path, rules, part)
-    results = path_in(course, "results")
+    results = course.instructor.place("results")
     if results is None or not (results / FILE).exists():
         return []
     with open_store(results) as store:  # without the file, the exceptions that were last read still apply
         return [by_part[part] for by_part in Facts.load(store).exceptions.values() if part in by_part]
 
 
-def _in_late_list(course: Path, rules: Rules, part: str) -> Iterator[Allowance]:
-    table = InstructorTable(course)
-    path = table.value("submitted", [part], "") or saved_list(Console(quiet=True), table.default("submitted", part))
+def _in_late_list(course: Course, rules: Rules, part: str) -> Iterator[Allowance]:
+    table = course.instructor
+    path = table.value("submitted", [part]) or saved_list(Console(quiet=True), table.default("submitted", part))
     if path is None or not path.exists():
         return
     for _, arrival, _ in next(read_late_lists(path, rules)).lines:

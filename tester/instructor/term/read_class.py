@@ -78,7 +78,7 @@ def read_class(
     if request.is_late_list_optional:
         request = _without_unusable_list(err, facts, taken, request, course, outcomes)
     download, warnings = record_download(facts, taken, request, course, outcomes)
-    warnings += apply_exceptions(facts, request.course, term)
+    warnings += apply_exceptions(facts, request.course.path, term)
     titles = facts.roster.titles()
     results = {key: item.result for key, item in download.items() if isinstance(item.result, Submission)}
     notes = [f"{plain(titles[key])}: {note}" for key, work in results.items() for note in work.notes]
@@ -110,7 +110,7 @@ def _take_submissions(facts: Facts, request: ClassInput, course: Rules, term: Ru
     # An extension moves the deadline, but whose repository has one is known only after the download has been matched.
     trial = copy.deepcopy(facts)
     download, _ = record_download(trial, taken, request, course, outcomes)
-    apply_exceptions(trial, request.course, term)
+    apply_exceptions(trial, request.course.path, term)
     later = _later_deadlines(due, course, trial, download)
     if not later:
         return taken

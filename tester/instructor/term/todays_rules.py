@@ -15,7 +15,8 @@ from pathlib import Path
 
 import msgspec
 
-from tester.course.rules.course_rules import Rules, TestRule, load_course
+from tester.course.rules.course_file import Course
+from tester.course.rules.course_rules import Rules, TestRule, rules_of
 from tester.course.runs.grades_database import Store
 from tester.engine.graded import graded_parts
 from tester.instructor.course_stamp import Stamp, check_owner, stamp_of
@@ -70,65 +71,65 @@ class CourseFile(msgspec.Struct):
             [os.path.relpath(path.resolve(), out.resolve()), str(path.resolve())], sorted({*kept, *graded})
         )
 
-    def save(self, store: Store) -> None:
-        stamp_by_part = _stamps(store)
+    def save(self, store: Store, course: Course) -> None:
+        stamp_by_part = _stamps(store, course)
         if path := self.find(store.path.parent):
-            stamp_by_part |= dict.fromkeys(self.parts, stamp_of(path))
+            stamp_by_part |= dict.fromkeys(self.parts, stamp_of(path, course))
         store.set_fact(_STAMPS, json.dumps(stamp_by_part))
         store.set_fact(_FACT, msgspec.json.encode(self).decode())
 
 
-def check_course_file(store: Store, path: Path | None, governed: Collection[str]) -> list[str]:
-    """Checks that the course file at `path` may set the rules of the `governed` parts. Returns warnings.
+def check_course_file(store: Store, course: Course, governed: Collection[str]) -> list[str]:
+    """Checks that `course` may set the rules of the `governed` parts. Returns warnings.
 
     Raises:
         UsageError: another course file in the same folder has graded one of these parts.
     """
     warnings = []
-    for part, stamp in _stamps(store).items():
-        if path is not None and part in governed:
-            warnings += check_owner(path, stamp, f"the results of {part} in {store.path.parent}", "results")
+    for part, stamp in _stamps(store, course).items():
+        if part in governed:
+            warnings += check_owner(course, stamp, f"the results of {part} in {store.path.parent}", "results")
     return warnings
 
 
-def _stamps(store: Store) -> dict[str, Stamp]:
+def _stamps(store: Store, course: Course) -> dict[str, Stamp]:
     if stored := store.fact(_STAMPS):
         return msgspec.json.decode(stored, type=dict[str, Stamp])
     file = CourseFile.load(store)  # releases up to 0.8.0 recorded only where the last file was
-    return {part: stamp_of(file.find(store.path.parent) or Path(file.places[-1])) for part in file.parts}
+    return {part: stamp_of(file.find(store.path.parent) or Path(file.places[-1]), course) for part in file.parts}
 
 
 def with_todays_rules(
-    store: Store, graded: Rules, path: Path | None, governed: Collection[str]
+    store: Store, graded: Rules, course: Course, governed: Collection[str]
 ) -> tuple[Rules, list[str]]:
     """Returns the current rules of all parts, including the parts that were graded earlier, and a list of warnings.
 
     Args:
         graded: the rules of the parts that are being graded now.
-        path: the path of the course file, or None if there is none.
-        governed: the parts that take their rules from that file.
+        governed: the parts that take their rules from `course`.
     """
     stored = stored_course(store)
     whole = graded.with_parts_of(stored.as_json())
-    named = () if path is None else load_course(path).parts
+    named = rules_of(course).parts if course.path else ()
     parts = _earlier_parts(stored, graded, governed)
-    if path is None or not parts:
+    if course.path is None or not parts:
         return whole, []
-    today = load_course(path, parts=parts).as_begun(stored.as_json())
+    today = rules_of(course, parts=parts).as_begun(stored.as_json())
     rules = {rule.test: rule for rule in today.tests}
     tests = _tests_with_stored_runs(whole, rules)
 
     # A course may change the date at the top of its file for each assignment. That must not move earlier due dates.
     # So that date moves only if its parts have always shared one date, and no new part has come with the change.
-    common = _parts_with_common_date(governed, today, graded)
+    common = _parts_with_common_date(governed, course, today, graded)
     had_one_date = len({stored.due.get(part) for part in common}) == 1
     has_new_part = not {*named, *graded.parts} <= {*stored.parts}
     fixed = common if has_new_part or not had_one_date else []
     due = {**whole.due, **{part: at for part, at in today.due.items() if part not in fixed}}
 
-    warnings = _about_kept_dates(parts, due, today, path) if had_one_date else []
+    warnings = _about_kept_dates(parts, due, today, course.path) if had_one_date else []
     warnings += (
-        f"{part} has a new scoring policy, but was graded with fewer runs than {path} now asks for; grade {part} again"
+        f"{part} has a new scoring policy, but was graded with fewer runs than {course.path} now asks for; grade "
+        f"{part} again"
         for part in _parts_with_too_few_runs(store, whole, rules)
     )
     late = {**whole.late_before, **dict.fromkeys(parts, today.late)}
@@ -146,10 +147,10 @@ def _tests_with_stored_runs(whole: Rules, today: Mapping[str, TestRule]) -> tupl
     return tuple(replace(today.get(rule.test, rule), runs=rule.runs, all_runs=rule.all_runs) for rule in whole.tests)
 
 
-def _parts_with_common_date(governed: Collection[str], today: Rules, graded: Rules) -> list[str]:
+def _parts_with_common_date(governed: Collection[str], course: Course, today: Rules, graded: Rules) -> list[str]:
     """Returns the `governed` parts that are due on the date at the top of the course file."""
     due = {**today.due, **graded.due}
-    return [part for part in governed if due.get(part) == today.common_due]
+    return [part for part in governed if due.get(part) == course.due]
 
 
 def _about_kept_dates(

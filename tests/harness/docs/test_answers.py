@@ -9,6 +9,7 @@ from pathlib import Path
 
 import pytest
 
+from tester.course.rules.course_file import load_course
 from tester.course.update.students_wheel import wheel_of
 from tester.instructor.autograders.gradescope_zip import AutograderSettings, autograder_zip
 from tester.instructor.printing.pages import Pages
@@ -107,7 +108,7 @@ def test_the_autograder_has_no_answers(tmp_path):
     """Only Gradescope's autograder needs this check, because those on GitHub run in the students' lab."""
     (tmp_path / "course.toml").write_text('parts = ["3A"]\n')
     (tmp_path / "secret").write_text("0123456789abcdef")
-    archive = autograder_zip(tmp_path / "course.toml", tmp_path / "secret", AutograderSettings())
+    archive = autograder_zip(load_course(tmp_path / "course.toml"), tmp_path / "secret", AutograderSettings())
     assert files_with_answers(members_of(archive)) == []
 
 

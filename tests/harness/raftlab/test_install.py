@@ -12,9 +12,10 @@ from pathlib import Path
 import pytest
 
 from raftlab.find_python import examine
-from tester.course.update.current_release import current_release
+from tester.course.update.changes import Release
 from tester.course.update.small_lab import small_lab
 from tester.course.update.write_tree import write_tree
+from tester.instructor.release.write_release import checked_tree
 from tests.harness.conftest import ROOT
 from tests.harness.docs.documents import blocks_of, commands_of
 from tests.harness.docs.pasting import paste
@@ -38,7 +39,7 @@ def run(folder: Path, *command: str | Path, expected: int = 0, **added: str) -> 
 
 @pytest.fixture(scope="module")
 def release():
-    return current_release()
+    return Release.of(checked_tree(ROOT))
 
 
 def make_lab(release, kind: str, folder: Path) -> Path:

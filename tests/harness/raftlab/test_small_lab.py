@@ -14,25 +14,25 @@ from unittest.mock import Mock
 
 import pytest
 from packaging.version import Version
-from rich.console import Console
 
 from labrpc.errors import UsageError
 from raftlab import new
 from raftlab.labs import HARNESS, WHEELS, is_small_lab
 from tester.base.harness_version import harness_warning, version_in
-from tester.course.update.current_release import current_release
+from tester.course.update.changes import Release
 from tester.course.update.small_lab import small_lab, whole_tree
 from tester.course.update.student_tree import read_tree
-from tester.course.update.update_tree import update_tree
 from tester.course.update.write_tree import write_tree
+from tester.instructor.release.write_release import checked_tree
 from tests.harness.docs.documents import ROOT, run
 from tests.harness.raftlab.handout_0 import follow_handout_0
 from tests.harness.report_reading import flattened
+from tests.harness.updates import update_lab
 
 
 @pytest.fixture(scope="module")
 def release():
-    return current_release()
+    return Release.of(checked_tree(ROOT))
 
 
 @pytest.fixture(scope="module")
@@ -79,8 +79,8 @@ def test_a_lab_of_another_harness_gets_a_warning_until_it_is_updated(release, la
     (other / "raft/raft.py").write_text("mine = True")
     assert "`tester update`" in harness_warning(other)
 
-    monkeypatch.setattr("tester.course.update.update_tree.current_release", lambda *_: release)
-    update_tree(Console(quiet=True), folder=other, dry_run=False, restore=False)
+    monkeypatch.setattr("tester.instructor.release.lab_commands.release_for", lambda *_: release)
+    update_lab(other)
 
     monkeypatch.setenv("RAFTLAB_CHECKED", "")
     assert harness_warning(other) == ""
@@ -93,8 +93,8 @@ def test_a_lab_of_another_harness_gets_a_warning_until_it_is_updated(release, la
 def test_an_update_restores_what_a_copy_has_lost(release, lab, files, monkeypatch, lost):
     shutil.move(lab / lost, lab.parent)
     assert is_small_lab(lab)
-    monkeypatch.setattr("tester.course.update.update_tree.current_release", lambda *_: release)
-    update_tree(Console(quiet=True), folder=lab, dry_run=False, restore=False)
+    monkeypatch.setattr("tester.instructor.release.lab_commands.release_for", lambda *_: release)
+    update_lab(lab)
     assert {path.relative_to(lab).as_posix(): path.read_bytes() for path in lab.rglob("*") if path.is_file()} == files
 
 
@@ -129,9 +129,9 @@ def test_versions_of_the_lab_and_the_harness_are_compared_as_numbers(release, tm
 def test_an_edited_pyproject_gets_the_new_version_with_the_new_wheel(release, lab, tmp_path, monkeypatch):
     older, edit = lab_of_version(release, tmp_path / "older", "0.0.9"), b'[tool.mine]\nversion = "1"\n'
     (older / "pyproject.toml").write_bytes(edit + (older / "pyproject.toml").read_bytes())
-    monkeypatch.setattr("tester.course.update.update_tree.current_release", lambda *_: release)
+    monkeypatch.setattr("tester.instructor.release.lab_commands.release_for", lambda *_: release)
 
-    update_tree(Console(quiet=True), folder=older, dry_run=False, restore=False)
+    update_lab(older)
 
     assert (older / "pyproject.toml").read_bytes() == edit + (lab / "pyproject.toml").read_bytes()
     assert not (older / "pyproject.toml.new").exists()

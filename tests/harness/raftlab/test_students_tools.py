@@ -14,19 +14,19 @@ from pathlib import Path
 
 import pytest
 import tomli_w
-from rich.console import Console
 from typer.testing import CliRunner
 
 from tester.cli import app
-from tester.course.update.current_release import current_release
+from tester.course.update.changes import Release
 from tester.course.update.small_lab import small_lab
-from tester.course.update.update_tree import update_tree
 from tester.course.update.write_tree import write_tree
+from tester.instructor.release.write_release import checked_tree
 from tests.harness.conftest import ROOT
 from tests.harness.marks import weekly
 from tests.harness.own_pytest import outside_of_pytest
 from tests.harness.pythons import environment
 from tests.harness.raftlab.editor import debugged
+from tests.harness.updates import update_lab
 
 pytestmark = pytest.mark.slow
 
@@ -42,7 +42,7 @@ def run(*command: str | Path, folder: Path, expected: int = 0) -> str:
 
 @pytest.fixture(scope="module")
 def release():
-    return current_release()
+    return Release.of(checked_tree(ROOT))
 
 
 @pytest.fixture
@@ -176,9 +176,9 @@ IS_CORRECTED = "from labrpc.errors import IS_CORRECTED"
 def update(lab: Path, release, monkeypatch: pytest.MonkeyPatch) -> None:
     corrected = {**release.files, "labrpc/errors.py": release.files["labrpc/errors.py"] + b"IS_CORRECTED = True\n"}
     monkeypatch.setattr(
-        "tester.course.update.update_tree.current_release", lambda *_: replace(release, files=corrected)
+        "tester.instructor.release.lab_commands.release_for", lambda *_: replace(release, files=corrected)
     )
-    update_tree(Console(quiet=True), folder=lab, dry_run=False, restore=False)
+    update_lab(lab)
 
 
 def with_setuptools(release):

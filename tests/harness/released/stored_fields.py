@@ -18,12 +18,12 @@ from labrpc.base.verdict import Verdict
 from labrpc.virtual.recorded_inbox import Born, Ended, InboxHead, Stepped
 from labrpc.wire.journal import Event
 from tester.base import course_parts
+from tester.course.rules import instructor_table
 from tester.course.rules.arrival import Arrival
 from tester.course.rules.course_rules import LateRule, TestRule
 from tester.course.runs.scores import Scale
 from tester.engine.status import Status
 from tester.histories.history_file import Line
-from tester.instructor import instructor_table
 from tester.instructor.results.written_grades import Written
 from tester.instructor.term.facts import Exceptions, Shown
 from tester.instructor.term.roster import Roster

@@ -16,8 +16,9 @@ import pytest
 from rich.console import Console
 
 from labrpc.errors import UsageError
-from tester.base.course_parts import course_races
-from tester.course.rules.course_rules import LateRule, load_course
+from tester.base.course_parts import active_course
+from tester.course.rules.course_file import NO_COURSE
+from tester.course.rules.course_rules import LateRule
 from tester.course.runs.grades_database import Store
 from tester.course.runs.scores import PartScore, SubmissionScore
 from tester.course.submission.submission import Submission
@@ -28,6 +29,7 @@ from tester.instructor.term.changed_tests import outdated_results
 from tester.instructor.term.facts import Facts, stored_course
 from tester.instructor.term.migrate import open_store
 from tester.instructor.term.todays_rules import _POLICIES, CourseFile, _stamps
+from tests.harness.courses import rules_in
 from tests.harness.own_pytest import run_tester
 from tests.harness.released.releases import assert_contains, hand_ins_of, rows_of, unpack
 from tests.harness.report_reading import flattened
@@ -96,7 +98,7 @@ def test_the_facts_of_a_grading_are_read_field_by_field(enter, course):
     with open_store(grades) as store:
         read = {**vars(Facts.load(store)), "course": stored_course(store).as_json()}
         read["course file"] = CourseFile.load(store)
-        read["course stamps"] = {part: list(stamp) for part, stamp in _stamps(store).items()}
+        read["course stamps"] = {part: list(stamp) for part, stamp in _stamps(store, NO_COURSE).items()}
         read["policies"] = json.loads(store.fact(_POLICIES, "{}"))
         assert store.suite == stored["suite"]
     rules = json.loads(stored["course"])
@@ -375,13 +377,13 @@ test.test_idle = { points = 7, runs = 5, policy = "all", visibility = "after_due
 
 def test_a_course_file_with_every_rule_of_the_releases_is_read(tmp_path):
     (tmp_path / "course.toml").write_text(COURSE_WITH_EVERY_KEY)
-    course = load_course(tmp_path / "course.toml")
+    course = rules_in(tmp_path / "course.toml")
     rules = {rule.test: (rule.runs, rule.policy, rule.threshold, rule.visibility) for rule in course.tests}
     assert rules["test_initial_election"] == (3, "threshold", 0.5, "hidden")
     assert rules["test_basic_agree"] == (4, "fraction", 1.0, "after_published")
     assert rules["test_idle"] == (5, "all", 1.0, "after_due_date")
     assert [rule.points for rule in course.tests if rule.test == "test_idle"] == [7]
-    assert course_races() == "fail"
+    assert active_course().races == "fail"
     expected = {
         "name": "Distributed Systems",
         "late": {"percent_per_day": 10, "most_percent": 50, "grace_hours": 1},

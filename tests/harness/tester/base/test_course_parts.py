@@ -11,17 +11,19 @@ from rich.console import Console
 from labrpc.errors import UsageError
 from tester.base.course_parts import use_course, use_nearest_course
 from tester.clusters.run import Options, Run
-from tester.course.rules.course_rules import Rules, load_course
+from tester.course.rules.course_file import load_course
+from tester.course.rules.course_rules import Rules
 from tester.course.submission.read_submission import take_folder
-from tester.course.update.update_tree import update_tree
 from tester.engine import code_fingerprint, graded
 from tester.engine.attempt import attempt
 from tester.instructor.release.own_parts import files_of_own_parts
 from tester.instructor.release.write_release import checked_tree, write_release
 from tester.parts import LAB_PACKAGES, LAB_PARTS, PACKAGES, PARTS
 from tests.harness.conftest import ROOT
+from tests.harness.courses import rules_in
 from tests.harness.docs.documents import run
 from tests.harness.docs.test_docs_clusters import checkout
+from tests.harness.updates import update_lab
 
 CODE, TESTS, HANDOUT = "quorum/__init__.py", "tests/labs/test_7a_register.py", "docs/handouts/7a.md"
 
@@ -46,12 +48,12 @@ def error_of(solution: Path | None) -> Exception | None:
 
 
 def test_a_declared_part_is_graded_beside_the_labs_until_another_course_is_loaded(course):
-    rules = load_course(course / "course.toml")
+    rules = rules_in(course / "course.toml")
     assert (rules.parts[0], rules.parts[-1], rules.points_of("7A")) == ("2A", "7A", 30)
     assert (PARTS["7A"], PACKAGES[-1]) == ("a register on quorums", "quorum")
 
     with pytest.raises(UsageError, match="if your course defines this part, add `--course"):
-        load_course(None, parts=["7A"])
+        rules_in(None, parts=["7A"])
     assert (list(PARTS), tuple(PACKAGES)) == ([part.name for part in LAB_PARTS], LAB_PACKAGES)
     assert Rules("", ()).with_parts_of(rules.as_json()).parts == rules.parts, "a gradebook needs no course"
 
@@ -82,7 +84,7 @@ def test_a_declared_part_is_graded_beside_the_labs_until_another_course_is_loade
 def test_a_mistake_in_a_declared_part_is_told_with_its_remedy(course, file, before, after, complaint):
     change(course / file, before, after)
     with pytest.raises(UsageError, match=complaint):
-        load_course(course / "course.toml")
+        rules_in(course / "course.toml")
 
 
 def test_pytest_finds_the_course_above_it_only_if_that_has_tests(course):
@@ -101,7 +103,7 @@ def test_only_the_packages_of_a_submission_are_taken_whatever_it_declares(course
     handed_in = shutil.copytree(course, tmp_path / "ann")
     change(handed_in / "course.toml", '["quorum"]', '["quorum", "extra"]')
     shutil.copytree(handed_in / "quorum", handed_in / "extra")
-    load_course(course / "course.toml")
+    rules_in(course / "course.toml")
     assert list(take_folder(handed_in, parts=["7A"]).files) == [CODE]
 
 
@@ -199,22 +201,22 @@ def test_a_part_that_cannot_be_released_safely_is_an_error(course, file, before,
         change(course / file, before, after)
     use_course(course / "course.toml")
     with pytest.raises(UsageError, match=complaint):
-        checked_tree(ROOT, course / "course.toml")
+        checked_tree(ROOT, load_course(course / "course.toml"))
 
 
 @pytest.mark.slow
 def test_an_update_renews_the_courses_part_or_leaves_it_alone(course):
     quiet, lab = Console(quiet=True), course / "lab"
-    write_release(quiet, out=lab, force=False, git=False, course=course / "course.toml")
+    write_release(quiet, out=lab, force=False, git=False, course=load_course(course / "course.toml"))
     before = {
         file: (lab / file).read_bytes() for file in (CODE, TESTS, HANDOUT, "Makefile", "README.md", "release.json")
     }
     change(course / TESTS, "range(1, 7)", "range(1, 8)")
 
-    update_tree(quiet, folder=lab, dry_run=False, restore=False)
+    update_lab(lab)
     assert {file: (lab / file).read_bytes() for file in before} == before
 
-    update_tree(quiet, folder=lab, dry_run=False, restore=False, course=course / "course.toml")
+    update_lab(lab, course / "course.toml")
     assert (lab / TESTS).read_text() == (course / TESTS).read_text()
     assert (lab / CODE).read_bytes() == before[CODE]
 

@@ -12,7 +12,6 @@ from tester.clusters.run import Options, Run
 from tester.clusters.shard_cluster import ShardCluster
 from tester.clusters.shard_traffic import Keys, key_in, put_at_the_leaders
 from tester.clusters.subjects.subject import SUBJECT_OCCURS
-from tester.course.rules.course_rules import load_course
 from tester.instructor.planted_changes import ChangedSolution, Replacement
 from tester.judge.clerk_rules import CERTAIN_VERSION
 from tester.judge.graded_rules import DELETED_IN_TIME, NOT_LEFT_FROZEN
@@ -31,6 +30,7 @@ from tester.report.failures.report import Report
 from tester.report.story.listing import listing_of
 from tester.report.timeline import perfetto
 from tests.harness.conftest import ROOT
+from tests.harness.courses import rules_in
 from tests.harness.pages import settle
 from tests.harness.sandboxed import sandboxed_run
 from tests.harness.solutions import attempt, plant_mutant
@@ -155,8 +155,8 @@ def test_a_solution_of_parts_2_to_4_is_not_asked_for_more(run_pytest, tmp_path):
     solution = plant_mutant("double-vote", tmp_path)
     result = run_pytest("-m", "1A or 5B", "--solution", str(solution), tests=str(ROOT / "tests" / "labs"))
     result.assert_outcomes(skipped=15)
-    assert list(load_course(None).parts) == ["2A", "2B", "2C", "2D", "3A", "3B", "4A", "4B"]
-    assert list(load_course(None, parts=["5A", "1A"]).parts) == ["1A", "5A"]
+    assert list(rules_in(None).parts) == ["2A", "2B", "2C", "2D", "3A", "3B", "4A", "4B"]
+    assert list(rules_in(None, parts=["5A", "1A"]).parts) == ["1A", "5A"]
 
 
 def test_timelines_show_which_group_has_a_shard(tmp_path, open_in_browser):

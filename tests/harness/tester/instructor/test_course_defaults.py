@@ -6,6 +6,7 @@ import re
 import shlex
 import tomllib
 import zipfile
+from dataclasses import replace
 from pathlib import Path
 
 import pytest
@@ -13,12 +14,14 @@ from typer.testing import CliRunner
 
 from labrpc.errors import UsageError
 from tester.cli import _make_app
-from tester.course.rules.course_rules import load_course
+from tester.course.rules.course_file import Course, load_course
+from tester.course.rules.instructor_table import KEYS
 from tester.instructor import grade
-from tester.instructor.instructor_table import KEYS, without_table
+from tester.instructor.course_stamp import without_table
 from tester.instructor.release import write_release
 from tester.instructor.results import gradebook
 from tests.harness.conftest import ROOT
+from tests.harness.courses import rules_in
 from tests.harness.tester.course.handed_in import make_folder
 
 EXAMPLE = re.sub(
@@ -32,10 +35,18 @@ class Called(Exception):
     """Ends a command where its work would begin, with the arguments."""
 
 
+def with_path(value):
+    """Replaces a course by its path, because the tests compare what courses with different content make of options."""
+    if isinstance(value, grade.GradeRequest):
+        return replace(value, course=value.course.path)
+    return value.path if isinstance(value, Course) else value
+
+
 @pytest.fixture(autouse=True)
 def stand_ins(tmp_path, monkeypatch):
     def stop(*arguments, **options):
-        raise Called([each for each in arguments if not hasattr(each, "print")], options)
+        given = [with_path(each) for each in arguments if not hasattr(each, "print")]
+        raise Called(given, {name: with_path(value) for name, value in options.items()})
 
     monkeypatch.chdir(tmp_path)
     for module, name in ((grade, "grade"), (gradebook, "fill"), (write_release, "write_release")):
@@ -208,9 +219,9 @@ def test_a_mistake_is_named(line, course, said):
 def test_others_get_the_same_rules_without_the_table():
     rules, path = ROOT / "docs" / "course.toml", Path("course.toml")
     path.write_text(rules.read_text() + EXAMPLE)
-    assert load_course(path) == load_course(rules)
-    assert tomllib.loads(without_table(path).decode()) == tomllib.loads(rules.read_text())
-    assert b"secret" not in without_table(path)
+    assert rules_in(path) == rules_in(rules)
+    assert tomllib.loads(without_table(load_course(path).data).decode()) == tomllib.loads(rules.read_text())
+    assert b"secret" not in without_table(load_course(path).data)
 
 
 @pytest.mark.slow

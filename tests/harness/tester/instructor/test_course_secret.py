@@ -8,6 +8,7 @@ from pathlib import Path
 import pytest
 from rich.console import Console
 
+from tester.course.rules.course_file import load_course
 from tester.course.rules.seeds import read_secret
 from tester.course.update.marker import MARKER, marker_of
 from tester.instructor.course_secret import create_secret, keep_private
@@ -25,8 +26,8 @@ def folder(tmp_path, monkeypatch):
 def create(rules: str = "", lab: str = "lab") -> str:
     Path("course.toml").write_text(rules)
     printed = io.StringIO()
-    keep_private(Console(file=printed), Path("course.toml"))
-    create_secret(Console(file=printed), Path("course.toml"), Path(lab))
+    keep_private(Console(file=printed), load_course(Path("course.toml")))
+    create_secret(Console(file=printed), load_course(Path("course.toml")), Path(lab))
     return printed.getvalue()
 
 

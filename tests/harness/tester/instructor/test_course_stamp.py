@@ -7,6 +7,7 @@ import shutil
 import pytest
 
 from labrpc.errors import UsageError
+from tester.course.rules.course_file import load_course
 from tester.course.runs.grades_database import Store
 from tester.instructor.course_stamp import about_other_lab
 from tests.harness.tester.course.handed_in import make_folder
@@ -69,5 +70,5 @@ def test_a_backup_does_not_claim_the_results_of_an_edited_file(course):
 
 def test_the_lab_of_another_course_file_is_not_replaced_in_silence(tmp_path):
     make_folder(tmp_path, {"a.toml": b"runs = 1", "b.toml": b"runs = 2", "lab/course.toml": b"runs = 1\n"})
-    assert about_other_lab(tmp_path / "a.toml", tmp_path / "lab") == []
-    assert "a.toml" in about_other_lab(tmp_path / "b.toml", tmp_path / "lab")[0]
+    assert about_other_lab(load_course(tmp_path / "a.toml"), tmp_path / "lab") == []
+    assert "a.toml" in about_other_lab(load_course(tmp_path / "b.toml"), tmp_path / "lab")[0]

@@ -13,7 +13,6 @@ from types import SimpleNamespace
 import pytest
 
 from labrpc.errors import UsageError
-from tester.course.rules.course_rules import load_course
 from tester.course.rules.seeds import PublicSeeds
 from tester.course.runs.grades_database import Store
 from tester.course.runs.job_plan import jobs_of
@@ -22,6 +21,7 @@ from tester.course.runs.run_jobs import do_jobs
 from tester.course.runs.worker_pool import LocalPool, Pool
 from tester.course.submission.submission import Submission
 from tester.instructor.intake.read_download import take_all
+from tests.harness.courses import rules_in
 from tests.harness.solutions import NOT_OF_THE_LAB
 from tests.harness.tester.course import short_parts
 from tests.harness.tester.course.a_class import make_class
@@ -60,7 +60,7 @@ def submissions(tmp_path_factory: pytest.TempPathFactory) -> list[Submission]:
 
 
 def graded(folder: Path, submissions: list[Submission], pool: Pool, on_outcome=lambda outcome: None) -> list[object]:
-    course = load_course(None, parts=["2A"], runs=RUNS)
+    course = rules_in(None, parts=["2A"], runs=RUNS)
     seeds = PublicSeeds(range(1, RUNS + 1))
     with Store(folder) as store:
         store.begin(submissions, jobs_of(course, submissions, seeds), suite="s", seeds=seeds.fingerprint, parts=["2A"])

@@ -15,6 +15,7 @@ import pytest
 from typer.testing import CliRunner
 
 from tester.cli import app
+from tester.course.rules.course_file import load_course
 from tester.course.submission.given_files import as_run, given_paths, own_files
 from tester.course.submission.hand_in import write_hand_in
 from tester.course.submission.imported_modules import imported_modules, module_of
@@ -135,9 +136,9 @@ def autograder(tmp_path_factory) -> Path:
     root = tmp_path_factory.mktemp("autograder")
     make_folder(root, {"course.toml": b"runs = 1\n", "secret": b"0123456789abcdef"})
     settings = AutograderSettings(parts=("3A",), allow_unsandboxed=True)
-    zipfile.ZipFile(io.BytesIO(autograder_zip(root / "course.toml", root / "secret", settings))).extractall(
-        root / "source"
-    )
+    zipfile.ZipFile(
+        io.BytesIO(autograder_zip(load_course(root / "course.toml"), root / "secret", settings))
+    ).extractall(root / "source")
     copy_bytecode(root / "source" / "raftlab")
     return root
 

@@ -10,7 +10,7 @@ from pathlib import Path
 import pytest
 
 from tester.course.check import command as check
-from tester.course.rules.course_rules import load_course
+from tester.course.rules.course_file import load_course
 from tester.course.rules.run_counts import DEFAULT_RUNS
 from tester.course.rules.runs_sentence import runs_sentence
 from tester.course.runs.grades_database import Store
@@ -18,6 +18,7 @@ from tester.course.update.marker import MARKER, default_runs_of, marker_of
 from tester.instructor.lists.archives import zipped
 from tester.instructor.platforms.github import check_options
 from tester.instructor.term.facts import stored_course
+from tests.harness.courses import rules_in
 from tests.harness.own_pytest import run_tester
 from tests.harness.tester.instructor.term.quick_commands import File, QuickCourse, stand_ins
 
@@ -91,7 +92,7 @@ def test_a_new_results_folder_follows_the_courses_lab(course, is_old, runs):
 def test_a_check_and_a_workflow_follow_their_lab(tmp_path, monkeypatch, is_old, runs, options):
     lab = marked_lab(tmp_path, is_old=is_old)
     monkeypatch.setattr(check, "material_root", lambda: lab)
-    assert check._load(None, None, ["2A"], None)[0].tests[0].runs == runs
+    assert check._load(None, None, ["2A"], None)[1].tests[0].runs == runs
     assert check_options(lab, [], None, needs="") == options
     assert check_options(lab, [], 7, needs="") == ["--runs", "7"]
 
@@ -139,7 +140,7 @@ def test_an_older_lab_keeps_20_runs_when_it_is_updated_or_released_again(tmp_pat
 def test_each_number_of_runs_is_given_with_its_source(tmp_path, rules, said):
     file = tmp_path / "course.toml"
     file.write_text(rules)
-    assert said in runs_sentence(load_course(file, parts=["2A"]), file)
+    assert said in runs_sentence(rules_in(file, parts=["2A"]), load_course(file))
 
 
 @pytest.mark.slow

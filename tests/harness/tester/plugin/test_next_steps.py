@@ -8,6 +8,7 @@ import shlex
 import pytest
 
 from raftlab.install import FIRST_TEST
+from tester.base.course_parts import Declarations
 from tester.course.rules.run_counts import DEFAULT_RUNS
 from tester.plugin import next_steps
 from tests.harness.conftest import ROOT
@@ -53,7 +54,7 @@ def test_there_is_no_advice_before_the_whole_part_has_passed(run_pytest, monkeyp
 )
 def test_the_advice_has_the_runs_of_the_course(run_pytest, monkeypatch, rules, default, runs):
     choose(monkeypatch, ONE)
-    monkeypatch.setattr(next_steps, "active_course", lambda: rules)
+    monkeypatch.setattr(next_steps, "active_course", lambda: Declarations(data=rules))
     monkeypatch.setattr(next_steps, "default_runs_of", lambda _: default)
     run_pytest("-m", "2A", "--seed", "1", tests=f"{ELECTION}::{ONE[0]}").stdout.fnmatch_lines([f"*each test: {runs})*"])
 

@@ -9,7 +9,6 @@ from labrpc.errors import UsageError
 from tester.base.course_parts import use_course
 from tester.clusters.run import Options
 from tester.course.rules import grading_options
-from tester.course.rules.course_rules import load_course
 from tester.course.runs.jobs_and_outcomes import Job
 from tester.course.runs.worker import answer_of
 from tester.engine.attempt import execute
@@ -17,6 +16,7 @@ from tester.engine.result import Result
 from tester.engine.run_spec import RunSpec
 from tester.judge.data_races import NO_RACE
 from tester.report.failures.second_run import second_run
+from tests.harness.courses import rules_in
 from tests.harness.solutions import plant_mutant
 
 TEST = "test_initial_election"
@@ -66,7 +66,7 @@ def test_a_course_may_let_races_cost_points(racy, tmp_path):
     try:
         for races in ("off", "fail"):
             (tmp_path / "course.toml").write_text(f'races = "{races}"')
-            load_course(tmp_path / "course.toml")
+            rules_in(tmp_path / "course.toml")
             verdict = answer_of(job, racy, explain=True, wall_limit_s=100).verdict
             seen[grading_options.suite_digest()] = verdict and verdict.rule, "--race" in job.replay_command()
     finally:

@@ -10,15 +10,16 @@ import pytest
 from rich.console import Console
 
 from labrpc.errors import UsageError
-from tester.base.course_parts import added_tests, use_course
-from tester.course.rules.course_rules import load_course
+from tester.base.course_parts import active_course, use_course
+from tester.course.rules.course_file import load_course
 from tester.course.rules.course_tests import check_course_tests
 from tester.course.rules.grading_options import suite_digest
-from tester.course.update.update_tree import update_tree
 from tester.engine import code_fingerprint
 from tester.instructor.release.write_release import checked_tree, write_release
 from tests.harness.conftest import ROOT
+from tests.harness.courses import rules_in
 from tests.harness.own_pytest import run_tester
+from tests.harness.updates import update_lab
 
 EXAMPLE = ROOT / "docs" / "examples" / "own_test"
 OURS, LABS_FILE, RULES = "tests/labs/test_2b_ours.py", "tests/labs/test_2b_log.py", Path("course.toml")
@@ -42,14 +43,14 @@ def write(files: dict[str, str]) -> None:
 
 @pytest.mark.slow
 def test_own_points_are_added_to_the_part_until_another_course_is_loaded():
-    assert check_course_tests(RULES) == []
-    assert load_course(RULES).points_of("2B") == load_course(None).points_of("2B") + 10
-    assert added_tests() == {}
+    assert check_course_tests(load_course(RULES)) == []
+    assert rules_in(RULES).points_of("2B") == rules_in(None).points_of("2B") + 10
+    assert active_course().added_tests == {}
 
 
 def test_course_toml_sets_the_rules_of_an_own_test():
     write({"course.toml": '[test.test_no_old_entries]\npoints = 3\nvisibility = "hidden"'})
-    rule = load_course(RULES).of_part("2B")[-1]
+    rule = rules_in(RULES).of_part("2B")[-1]
     assert (rule.test, rule.points, rule.visibility) == ("test_no_old_entries", 3, "hidden")
 
 
@@ -81,8 +82,8 @@ def test_a_test_that_cannot_count_is_refused_by_name(case):
     files, complaint = REFUSED[case]
     write(files)
     with pytest.raises(UsageError, match=complaint):
-        check_course_tests(RULES)
-        load_course(RULES)
+        check_course_tests(load_course(RULES))
+        rules_in(RULES)
 
 
 @pytest.mark.slow
@@ -97,35 +98,35 @@ def test_each_command_refuses_a_file_that_it_would_leave_out(command):
 
 def test_files_without_points_are_left_alone():
     write({"tests/labs/test_notes.py": "def test_it(): ...", "tests/test_broken.py": "(", "conftest.py": "x = 1"})
-    assert (check_course_tests(RULES), [*added_tests()]) == ([], [OURS])
+    assert (check_course_tests(load_course(RULES)), [*active_course().added_tests]) == ([], [OURS])
 
 
 def test_a_file_of_an_undeclared_part_is_named():
     write({"tests/labs/test_7a_draft.py": HEAD + TEST.replace("2B", "7A")})
-    [warning] = check_course_tests(RULES)
+    [warning] = check_course_tests(load_course(RULES))
     assert "test_7a_draft.py" in warning
 
 
 def test_own_tests_are_named_but_not_imported_if_the_course_is_not_given():
     write({OURS: f"{HEAD}{TEST}raise SystemExit"})
-    [warning] = check_course_tests(None)
+    [warning] = check_course_tests(load_course(None))
     assert OURS in warning
 
 
 def test_a_test_of_a_part_that_is_left_out_is_named():
     write({"course.toml": 'parts = ["2A"]'})
-    [warning] = load_course(RULES).unused
+    [warning] = rules_in(RULES).unused
     assert "test_no_old_entries" in warning
-    assert load_course(RULES, parts=["2B"]).unused == ()
+    assert rules_in(RULES, parts=["2B"]).unused == ()
 
 
 @pytest.mark.slow
 def test_a_copy_of_the_labs_tests_changes_nothing(course):
-    before = load_course(RULES)
+    before = rules_in(RULES)
     for file in (ROOT / "tests" / "labs").glob("*.py"):
         (course / "tests" / "labs" / file.name).write_bytes(b"# ours\r\n" + file.read_bytes().replace(b"\n", b"\r\n"))
-    assert check_course_tests(RULES) == []
-    assert load_course(RULES) == before
+    assert check_course_tests(load_course(RULES)) == []
+    assert rules_in(RULES) == before
 
 
 @pytest.mark.slow
@@ -140,16 +141,16 @@ def test_a_changed_test_is_run_again():
 @pytest.mark.slow
 def test_a_secret_test_is_graded_but_not_released():
     write({OURS: f"{HEAD}@pytest.mark.secret\n{TEST}"})
-    released = checked_tree(ROOT, RULES)[OURS].decode()
+    released = checked_tree(ROOT, load_course(RULES))[OURS].decode()
     assert ("def test_more" in released, '"test_more": ("2B", 7)' in released) == (False, True)
-    assert load_course(RULES).of_part("2B")[-1].is_secret
+    assert rules_in(RULES).of_part("2B")[-1].is_secret
 
 
 @pytest.mark.slow
 def test_a_line_of_the_solution_is_not_released():
     write({OURS: f"{HEAD}{TEST}# prev_log_index = self.next_index[peer] - 1"})
     with pytest.raises(UsageError, match=r"test_2b_ours\.py:6 contains a line of the solution"):
-        checked_tree(ROOT, RULES)
+        checked_tree(ROOT, load_course(RULES))
 
 
 @pytest.mark.weekly
@@ -157,24 +158,24 @@ def test_a_line_of_the_solution_is_not_released():
 def test_an_update_renews_own_tests_only_with_the_course(course, kind):
     lab, more = course / "lab", "tests/labs/test_2b_more.py"
     if kind == "whole":
-        write_release(QUIET, out=lab, force=False, git=False, course=RULES)
+        write_release(QUIET, out=lab, force=False, git=False, course=load_course(RULES))
     else:
         assert run_tester("new", "lab")[0] == 0
-        update_tree(QUIET, folder=lab, dry_run=False, restore=False, course=RULES)
+        update_lab(lab, RULES)
     Path(OURS).rename(more)
 
-    update_tree(QUIET, folder=lab, dry_run=False, restore=False)
+    update_lab(lab)
     assert ((lab / OURS).exists(), (lab / more).exists()) == (True, False)
     assert OURS in json.loads((lab / "release.json").read_text())["files"]
 
-    update_tree(QUIET, folder=lab, dry_run=False, restore=False, course=RULES)
+    update_lab(lab, RULES)
     assert ((lab / OURS).exists(), (lab / more).exists()) == (False, True)
 
 
 @pytest.mark.slow
 def test_in_a_students_tree_only_released_tests_count(course, monkeypatch):
-    write_release(QUIET, out=course / "lab", force=False, git=False, course=RULES)
+    write_release(QUIET, out=course / "lab", force=False, git=False, course=load_course(RULES))
     monkeypatch.chdir("lab")
     write({"tests/labs/test_2b_mine.py": HEAD + TEST})
-    [warning] = check_course_tests(RULES)
-    assert ("test_2b_mine.py" in warning, [*added_tests()]) == (True, [OURS])
+    [warning] = check_course_tests(load_course(RULES))
+    assert ("test_2b_mine.py" in warning, [*active_course().added_tests]) == (True, [OURS])

@@ -10,17 +10,18 @@ from fractions import Fraction
 import pytest
 
 from labrpc.errors import UsageError
-from tester.course.rules.course_rules import Rules, course_from
+from tester.course.rules.course_rules import Rules
 from tester.course.rules.days_late import depends_on_zone
 from tester.course.submission.submission import Submission
 from tester.instructor.intake.one_for_each_student import Taken
+from tests.harness.courses import rules_from
 from tests.harness.tester.instructor.recorded import by_commit
 
 NEW_YORK = 'timezone = "America/New_York"\n'
 
 
 def course(text: str) -> Rules:
-    return course_from(tomllib.loads(text), "", ["2A"])
+    return rules_from(tomllib.loads(text), ["2A"])
 
 
 def days(rules: Rules, at: str) -> float:

@@ -14,9 +14,9 @@ from pathlib import Path
 import pytest
 
 from labrpc.errors import UsageError
+from tester.base.course_table import CourseTable
 from tester.course.rules import course_rules
-from tester.course.rules.course_rules import LateRule, Rules, TestRule, course_from, load_course
-from tester.course.rules.course_table import CourseTable
+from tester.course.rules.course_rules import LateRule, Rules, TestRule
 from tester.course.rules.days_late import days_in
 from tester.course.rules.grading_options import graded_here
 from tester.course.rules.run_counts import DEFAULT_RUNS
@@ -27,12 +27,13 @@ from tester.course.submission.submission import Refusal, Submission
 from tester.engine.graded import graded_tests
 from tester.instructor.intake.one_for_each_student import Taken
 from tester.instructor.intake.read_download import take_all
+from tests.harness.courses import rules_from, rules_in
 from tests.harness.tester.course.a_class import ROOT
 from tests.harness.tester.instructor.recorded import by_commit, by_file
 
 
 def course(text: str, **options: object) -> Rules:
-    return course_from(tomllib.loads(text), "course.toml: ", **options)  # type: ignore[arg-type]
+    return rules_from(tomllib.loads(text), **options)  # type: ignore[arg-type]
 
 
 def rule(found: Rules, test: str) -> TestRule:
@@ -43,7 +44,7 @@ def rule(found: Rules, test: str) -> TestRule:
 
 
 def test_the_example_loads_and_says_what_its_comments_say():
-    found = load_course(ROOT / "docs" / "course.toml")
+    found = rules_in(ROOT / "docs" / "course.toml")
     assert found.name == "Distributed Systems"
     assert found.parts == ("2A", "2B", "3A")
     backup, put = rule(found, "test_backup"), rule(found, "test_reliable_put")
@@ -56,18 +57,18 @@ def test_the_example_loads_and_says_what_its_comments_say():
 
 
 def test_without_a_file_every_run_must_pass_for_the_points_in_the_tests():
-    found = load_course(None)
+    found = rules_in(None)
     assert found.parts == ("2A", "2B", "2C", "2D", "3A", "3B", "4A", "4B")
     assert {each.runs for each in found.tests} == {DEFAULT_RUNS, 20}
     assert rule(found, "test_initial_election").points == 10
     assert rule(found, "test_initial_election").earned(DEFAULT_RUNS - 1) == 0
     assert found.points_of("2A") == sum(test.points for test in graded_tests("2A")) > 10
-    assert load_course(None, parts=["2B", "2A"], runs=3).parts == ("2A", "2B")
+    assert rules_in(None, parts=["2B", "2A"], runs=3).parts == ("2A", "2B")
 
 
 def test_parts_that_are_not_handed_out_yet_do_not_count(monkeypatch):
     monkeypatch.setattr(course_rules, "graded_parts", lambda: ["2A", "2B"])
-    assert load_course(None).parts == ("2A", "2B")
+    assert rules_in(None).parts == ("2A", "2B")
     assert course('parts = ["2B", "2C"]\n[test.test_persist_basic]\npoints = 3').parts == ("2B",)
 
 
@@ -187,7 +188,7 @@ def test_files_that_are_no_toml_are_told(tmp_path):
         (tmp_path / "none", "cannot be read"),
     ):
         with pytest.raises(UsageError, match=expected):
-            load_course(path)
+            rules_in(path)
 
 
 # ------------------------------------------------------------------ lateness
@@ -219,7 +220,7 @@ def days_of(found: Sequence[Taken]) -> dict[str, float]:
 def test_a_file_says_who_is_late(tmp_path):
     path = tmp_path / "s.csv"
     path.write_text("\ufeffname,days_late\nann, 1.5\n\nzed,0\n")
-    found, strange = by_file(path, load_course(None), [taken("ann"), taken("bob")])
+    found, strange = by_file(path, rules_in(None), [taken("ann"), taken("bob")])
     assert days_of(found) == {"ann": 1.5, "bob": 0.0}
     assert strange == [
         f"{path} names zed, but there is no such submission; check the spelling",
@@ -241,7 +242,7 @@ def test_a_name_is_the_same_however_its_accents_are_written(tmp_path):
     assert found[0] == found[1]
     for name in (one, two):
         (tmp_path / "s.csv").write_text(f"name,days_late\n{name},3\n", encoding="utf-8")
-        late, strange = by_file(tmp_path / "s.csv", load_course(None), found[1])
+        late, strange = by_file(tmp_path / "s.csv", rules_in(None), found[1])
         assert (days_of(late), strange) == ({one: 3.0}, [])
 
 
@@ -282,7 +283,7 @@ def test_commits_say_who_is_late():
 def test_a_mistake_in_the_file_is_told_with_its_line(tmp_path, text, expected):
     (tmp_path / "s.csv").write_text(text)
     with pytest.raises(UsageError) as caught:
-        by_file(tmp_path / "s.csv", load_course(None), [taken("ann")])
+        by_file(tmp_path / "s.csv", rules_in(None), [taken("ann")])
     assert expected in str(caught.value)
 
 
@@ -290,7 +291,7 @@ def test_parts_due_at_different_times_have_no_due_date():
     two = course("[part.2A]\ndue = 2026-10-01T00:00:00Z\n[part.2B]\ndue = 2026-11-01T00:00:00Z", parts=["2A", "2B"])
     with pytest.raises(UsageError, match="different due dates"):
         two.due_date()
-    assert load_course(None).due_date() is None
+    assert rules_in(None).due_date() is None
 
 
 # ------------------------------------------------------------------ seeds
@@ -323,10 +324,10 @@ def test_rules_seeds_and_secret_are_the_same_in_the_encoding_of_any_editor(tmp_p
     path.write_bytes(
         'name = "Distributed\N{NO-BREAK SPACE}Systems, Zürich"\r\nruns\N{NO-BREAK SPACE}= 3\r\n'.encode(encoding)
     )
-    found = load_course(path)
+    found = rules_in(path)
     assert (found.name, found.tests[0].runs) == ("Distributed Systems, Zürich", 3)
     path.write_bytes('runs = 3\rname = "x"\r'.encode(encoding))
-    assert load_course(path).name == "x", "with the line ends of old Macs"
+    assert rules_in(path).name == "x", "with the line ends of old Macs"
     path.write_bytes("1\r\n2\r\n".encode(encoding))
     assert read_seeds(path).seeds == (1, 2)
     for secret in (SECRET, "Zürich, Zürich, Zürich".encode()):
@@ -377,7 +378,7 @@ def a_submission(name: str, *packages: str, days_late: float = 0.0) -> Submissio
 
 
 def test_jobs_are_of_the_parts_that_there_is_something_for():
-    found = load_course(None, parts=["2A", "3A", "4A"], runs=2)
+    found = rules_in(None, parts=["2A", "3A", "4A"], runs=2)
 
     def parts(*packages: str) -> list[str]:
         return sorted({job.part for job in jobs_of(found, [a_submission("s", *packages)], PublicSeeds([1, 2]))})
@@ -394,8 +395,8 @@ def test_jobs_are_of_the_parts_that_there_is_something_for():
 
 def test_more_runs_than_seeds_are_told():
     with pytest.raises(UsageError, match=r"20 runs .* has only 2; add seeds, or use --runs 2"):
-        check_runs(load_course(None), PublicSeeds([1, 2]))
-    check_runs(load_course(None), HiddenSeeds(SECRET))
+        check_runs(rules_in(None), PublicSeeds([1, 2]))
+    check_runs(rules_in(None), HiddenSeeds(SECRET))
 
 
 def test_docs_name_every_key_of_course_toml():
@@ -415,5 +416,5 @@ def test_docs_name_every_key_of_course_toml():
     ],
 )
 def test_a_setting_without_effect_is_named(text, named):
-    rules = course_from(tomllib.loads(text), "", ["2A"])
-    assert [each.split()[0] for each in rules.unused] == named
+    rules = rules_from(tomllib.loads(text), ["2A"])
+    assert [each.removeprefix("course.toml: ").split()[0] for each in rules.unused] == named

@@ -12,7 +12,7 @@ from typing import Any
 import pytest
 
 from labrpc.errors import UsageError
-from tester.course.rules.course_rules import Rules, course_from, load_course
+from tester.course.rules.course_rules import Rules
 from tester.course.rules.run_counts import DEFAULT_RUNS, run_count, tuned_table
 from tester.course.rules.seeds import HiddenSeeds
 from tester.course.runs.job_plan import jobs_of
@@ -20,6 +20,7 @@ from tester.course.submission.submission import Submission
 from tester.instructor.cost_of_runs import cpu_seconds, cpu_time_sentence
 from tester.parts import LAB_PARTS, TABLE
 from tests.harness.conftest import ROOT
+from tests.harness.courses import rules_from, rules_in
 
 TUNED = 'runs = "tuned-1"\n'
 ELECTION = tuned_table("tuned-1")["2A"]
@@ -27,7 +28,7 @@ RUNS = {name: test.runs for name, test in ELECTION.tests.items()}
 
 
 def course(text: str, **options: Any) -> Rules:
-    return course_from(tomllib.loads(text), "course.toml: ", **{"parts": ["2A"], **options})
+    return rules_from(tomllib.loads(text), **{"parts": ["2A"], **options})
 
 
 def runs(text: str, **options: Any) -> dict[str, int]:
@@ -43,7 +44,7 @@ def test_the_numbers_of_a_released_table_never_change():
 def test_a_course_file_that_names_the_table_gets_its_runs(tmp_path):
     file = tmp_path / "course.toml"
     file.write_text(TUNED)
-    rules = load_course(file, parts=["2A"])
+    rules = rules_in(file, parts=["2A"])
     assert [rule.runs for rule in rules.tests] == [6, 8, 6, 7, 4, 6, 14, 4, 7, 14]
 
 

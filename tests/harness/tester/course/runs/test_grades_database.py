@@ -15,7 +15,6 @@ import pytest
 
 from labrpc.base.verdict import ASSERTION
 from labrpc.errors import UsageError
-from tester.course.rules.course_rules import course_from
 from tester.course.runs.grades_database import FILE, Store
 from tester.course.runs.jobs_and_outcomes import Job, Outcome, Status
 from tester.course.submission.submission import Refusal, Submission
@@ -23,6 +22,7 @@ from tester.course.submission.submission_names import safe_name
 from tester.instructor.term.facts import Facts
 from tester.instructor.term.migrate import open_store
 from tests.harness.conftest import ROOT
+from tests.harness.courses import rules_from
 from tests.harness.tester.instructor.intake.test_lists import hand_ins
 from tests.harness.tester.instructor.recorded import recorded
 
@@ -259,7 +259,7 @@ def test_a_student_keeps_earlier_results_under_a_new_name(tmp_path):
     with open_store(tmp_path) as store:
         facts = Facts.load(store)
     for part, names in (("2B", None), ("2C", tmp_path / "names.csv")):
-        recorded(course_from({}, "", [part]), hand_ins([file]), facts, names_file=names)
+        recorded(rules_from({}, [part]), hand_ins([file]), facts, names_file=names)
     assert {facts.roster.titles()[key]: [*its] for key, its in facts.work.items()} == {
         "Bo Li maths": ["2A", "2B", "2C"]
     }

@@ -11,13 +11,14 @@ from msgspec import structs
 
 from labrpc.errors import UsageError
 from tester.course.check.github_report import GitHubReport
-from tester.course.rules.course_rules import POLICIES, course_from, load_course
+from tester.course.rules.course_rules import POLICIES
 from tester.course.runs.grades_database import Store
 from tester.course.runs.lost_points import losses
 from tester.course.runs.scores import score_submission
 from tester.instructor.results.results_json import submission_json
 from tester.instructor.results.student_page import student_page
 from tester.judge.elections import ONE_LEADER, ONE_VOTE
+from tests.harness.courses import rules_from, rules_in
 from tests.harness.tester.course.made_up import FAILED, PASSED, a_rule, outcomes, submission
 
 ANN = submission("ann")
@@ -109,7 +110,7 @@ def test_a_harmful_run_keeps_its_report_after_many_risks(tmp_path, order):
 @pytest.mark.slow
 def test_an_earlier_releases_grading_keeps_the_full_cost_until_the_key_is_set():
     def grade(part, stored, **keys):
-        whole = course_from(keys, "", [part]).as_begun(stored).with_parts_of(stored)
+        whole = rules_from(keys, [part]).as_begun(stored).with_parts_of(stored)
         return {rule.risk_cost for rule in whole.of_part(part)}, json.loads(json.dumps(whole.as_json()))
 
     costs, stored = grade("2A", {})
@@ -124,4 +125,4 @@ def test_an_earlier_releases_grading_keeps_the_full_cost_until_the_key_is_set():
 def test_a_cost_that_is_no_share_is_refused(tmp_path, value):
     (tmp_path / "course.toml").write_text(f"risk_cost = {value}")
     with pytest.raises(UsageError, match=r"risk_cost is .* from 0 to 1"):
-        load_course(tmp_path / "course.toml")
+        rules_in(tmp_path / "course.toml")

@@ -10,11 +10,12 @@ import pytest
 from markdown_it import MarkdownIt
 
 from labrpc.errors import UsageError
-from tester.course.rules.course_rules import load_course
+from tester.course.rules.course_file import load_course
 from tester.course.rules.run_counts import DEFAULT_RUNS
 from tester.course.update.handout_headers import as_markdown, with_headers
 from tester.parts import LAB_PARTS
 from tests.harness.conftest import ROOT
+from tests.harness.courses import rules_in
 from tests.harness.verdicts import golden
 
 OURS = {f"docs/handouts/{page.name}": page.read_bytes() for page in (ROOT / "docs/handouts").glob("*.md")}
@@ -34,7 +35,7 @@ test.test_idle = {policy = "fraction", points = 1}
 def pages(tmp_path):
     def of(rules: str, files: dict[str, bytes] = OURS) -> dict[str, str]:
         (tmp_path / "course.toml").write_text(rules)
-        written = with_headers(files, tmp_path / "course.toml", DEFAULT_RUNS)
+        written = with_headers(files, load_course(tmp_path / "course.toml"), DEFAULT_RUNS)
         return {Path(file).stem: content.decode() for file, content in written.items()}
 
     return of
@@ -55,7 +56,7 @@ def test_only_the_header_is_added_to_a_page_with_the_default_points(pages):
 
 @pytest.mark.slow
 def test_every_list_and_table_has_the_courses_points(pages):
-    tests = load_course(None, parts=[part.name for part in LAB_PARTS]).tests
+    tests = rules_in(None, parts=[part.name for part in LAB_PARTS]).tests
     written = pages("".join(f"test.{rule.test}.points = 2.5\n" for rule in tests))
     for rule in tests:
         assert re.search(rf"`{rule.test}` (\(2.5 points\)|\| 2.5 \|)", written[rule.part.lower()]), rule.test

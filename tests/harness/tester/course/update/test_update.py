@@ -88,7 +88,7 @@ def tree(tmp_path) -> Path:
 def newest(monkeypatch) -> Release:
     """The release that trees are updated to."""
     release = release_of(NEXT)
-    monkeypatch.setattr("tester.course.update.update_tree.current_release", lambda *_: release)
+    monkeypatch.setattr("tester.instructor.release.lab_commands.release_for", lambda *_: release)
     return release
 
 
@@ -162,10 +162,10 @@ def test_what_the_student_wrote_stays(tree):
 def test_skeletons_are_not_replaced_for_a_docstring_alone(tree, monkeypatch):
     """In a course's repository that would be a conflict with each student's code."""
     reworded = release_of(FIRST | {"raft/raft.py": RAFT.replace("Appends a", "Appends the")})
-    monkeypatch.setattr("tester.course.update.update_tree.current_release", lambda *_: reworded)
+    monkeypatch.setattr("tester.instructor.release.lab_commands.release_for", lambda *_: reworded)
     update(tree)
     assert (tree / "raft/raft.py").read_text() == RAFT
-    monkeypatch.setattr("tester.course.update.update_tree.current_release", lambda *_: release_of(NEXT))
+    monkeypatch.setattr("tester.instructor.release.lab_commands.release_for", lambda *_: release_of(NEXT))
     update(tree)
     assert (tree / "raft/raft.py").read_text() == NEXT["raft/raft.py"]
 
@@ -193,7 +193,7 @@ def test_edits_stay_in_place_where_the_release_changes_nothing(tree):
 @pytest.mark.slow
 def test_settings_that_were_changed_stay_with_the_new_ones_beside_them(tree, monkeypatch):
     newer = release_of(NEXT | {"Makefile": "all: test\n", "pyproject.toml": '[project]\nversion = "0.2.0"\n'})
-    monkeypatch.setattr("tester.course.update.update_tree.current_release", lambda *_: newer)
+    monkeypatch.setattr("tester.instructor.release.lab_commands.release_for", lambda *_: newer)
     write(tree, {"Makefile": "all:\nmine:\n"})
     told = update(tree)
     after = contents(tree)
@@ -206,7 +206,7 @@ def test_settings_that_were_changed_stay_with_the_new_ones_beside_them(tree, mon
 
 def test_packages_that_the_lab_needs_now_are_to_be_installed(tree, monkeypatch):
     needs = release_of(NEXT | {"pyproject.toml": '[project]\nversion = "0.1.0"\ndependencies = ["rich", "attrs"]\n'})
-    monkeypatch.setattr("tester.course.update.update_tree.current_release", lambda *_: needs)
+    monkeypatch.setattr("tester.instructor.release.lab_commands.release_for", lambda *_: needs)
     assert "the lab needs more packages now; run: python3 install.py" in update(tree)
 
 
@@ -240,7 +240,7 @@ def test_from_the_courses_own_release_all_of_it_comes(tree, newest, monkeypatch)
     """A course may hand out its parts one by one."""
     (tree / "tests/labs/test_4a_service.py").unlink()
     own = replace(newest, is_courses_own=True)
-    monkeypatch.setattr("tester.course.update.update_tree.current_release", lambda *_: own)
+    monkeypatch.setattr("tester.instructor.release.lab_commands.release_for", lambda *_: own)
     update(tree)
     assert "tests/labs/test_4a_service.py" in contents(tree)
 
@@ -417,7 +417,7 @@ def test_only_students_trees_are_updated(tmp_path, tree):
 def test_a_newer_lab_replaces_an_older_one_but_not_the_reverse(tree, monkeypatch):
     def update_to(version: str) -> None:
         release = release_of(NEXT | {"pyproject.toml": f'[project]\nversion = "{version}"\n'})
-        monkeypatch.setattr("tester.course.update.update_tree.current_release", lambda *_: release)
+        monkeypatch.setattr("tester.instructor.release.lab_commands.release_for", lambda *_: release)
         update(tree)
 
     update_to("0.9.0")

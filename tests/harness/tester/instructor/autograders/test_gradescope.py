@@ -22,6 +22,7 @@ from typer.testing import CliRunner
 
 from labrpc.errors import UsageError
 from tester.cli import app
+from tester.course.rules.course_file import load_course
 from tester.course.rules.grading_options import graded_here
 from tester.instructor.autograders.gradescope_zip import AutograderSettings, autograder_zip
 from tester.instructor.platforms.gradescope import days_late
@@ -38,8 +39,9 @@ GRADES = """
 import json, subprocess, sys
 from pathlib import Path
 import tester
+from tester.course.rules.course_file import load_course
+from tester.course.rules.course_rules import rules_of
 from tester.instructor.results import write_results
-from tester.course.rules.course_rules import load_course
 from labrpc.base.verdict import ASSERTION
 from tester.course.runs.jobs_and_outcomes import Job, Outcome, Status
 from tester.course.submission.submission import Submission
@@ -48,7 +50,7 @@ options = dict(zip(sys.argv[2::2], sys.argv[3::2]))
 out, folder = Path(options["--out"]), Path(sys.argv[1])
 late = float(Path(options["--submitted"]).read_text().split(",")[-1])
 taken = {path.relative_to(folder / "submission").as_posix(): path.read_bytes() for path in folder.rglob("*.py")}
-course = load_course(Path(options["--course"]), parts=["2A"], runs=3)
+course = rules_of(load_course(Path(options["--course"])), parts=["2A"], runs=3)
 seen = {"argv": sys.argv[1:], "names": sorted(path.name for path in folder.iterdir()), "files": sorted(taken),
         "code": tester.__file__, "secret": Path(options["--hidden-seed-file"]).read_text()}
 seen["child"] = subprocess.getoutput(f"{sys.executable} -c 'import tester; print(tester.__file__)'")
@@ -88,6 +90,10 @@ time.sleep(600)
 """
 
 
+def zip_of(course: Path, secret: Path, settings: AutograderSettings, root: Path | None = None) -> bytes:
+    return autograder_zip(load_course(course), secret, settings, root=root)
+
+
 @pytest.fixture
 def inputs(tmp_path: Path) -> tuple[Path, Path]:
     """course.toml and the secret."""
@@ -103,7 +109,7 @@ def autograder(tmp_path: Path, inputs: tuple[Path, Path]) -> Callable[..., Path]
 
     def unpack(grade: str, *, minutes: float = 10, metadata: Mapping[str, Any] | None = None) -> Path:
         root = tmp_path / "autograder"
-        content = autograder_zip(*inputs, AutograderSettings(parts=("2A",), runs=3))
+        content = zip_of(*inputs, AutograderSettings(parts=("2A",), runs=3))
         with zipfile.ZipFile(io.BytesIO(content)) as archive:
             archive.extractall(root / "source")
             for info in archive.infolist():
@@ -143,13 +149,13 @@ def _run(root: Path, python: str = sys.executable) -> tuple[dict[str, Any], str]
 
 @pytest.mark.slow
 def test_the_same_inputs_give_the_same_bytes(inputs: tuple[Path, Path]) -> None:
-    assert autograder_zip(*inputs, AutograderSettings()) == autograder_zip(*inputs, AutograderSettings())
-    assert autograder_zip(*inputs, AutograderSettings()) != autograder_zip(*inputs, AutograderSettings(runs=2))
+    assert zip_of(*inputs, AutograderSettings()) == zip_of(*inputs, AutograderSettings())
+    assert zip_of(*inputs, AutograderSettings()) != zip_of(*inputs, AutograderSettings(runs=2))
 
 
 @pytest.mark.slow
 def test_the_zip_holds_what_grades_and_no_solution(inputs: tuple[Path, Path]) -> None:
-    with zipfile.ZipFile(io.BytesIO(autograder_zip(*inputs, AutograderSettings()))) as archive:
+    with zipfile.ZipFile(io.BytesIO(zip_of(*inputs, AutograderSettings()))) as archive:
         modes = {info.filename: info.external_attr >> 16 & 0o777 for info in archive.infolist()}
         texts = {name: archive.read(name).decode("utf-8", "replace") for name in modes}
     labs = {f"raftlab/tests/labs/{path.name}" for path in (ROOT / "tests" / "labs").glob("*.py")}
@@ -173,7 +179,7 @@ def test_the_zip_holds_what_grades_and_no_solution(inputs: tuple[Path, Path]) ->
 
 @pytest.mark.slow
 def test_what_is_installed_has_an_exact_version(inputs: tuple[Path, Path]) -> None:
-    with zipfile.ZipFile(io.BytesIO(autograder_zip(*inputs, AutograderSettings()))) as archive:
+    with zipfile.ZipFile(io.BytesIO(zip_of(*inputs, AutograderSettings()))) as archive:
         needed = archive.read("requirements.txt").decode().split()
         pinned = archive.read("raftlab/constraints.txt").decode()
     assert len(needed) > 5
@@ -400,9 +406,9 @@ def test_mistakes_are_found_before_anything_is_uploaded(
         text = change.pop("course")
         course.unlink() if text is None else course.write_text(text)
     with pytest.raises(UsageError, match=message):
-        autograder_zip(course, secret, AutograderSettings(**change))
+        zip_of(course, secret, AutograderSettings(**change))
 
 
 def test_a_place_without_the_project_is_refused(tmp_path: Path, inputs: tuple[Path, Path]) -> None:
     with pytest.raises(UsageError, match="needs the instructors' version of raftlab"):
-        autograder_zip(*inputs, AutograderSettings(), root=tmp_path)
+        zip_of(*inputs, AutograderSettings(), root=tmp_path)

@@ -12,11 +12,11 @@ from unittest.mock import Mock
 
 import pytest
 
-from tester.course.rules.course_rules import load_course
 from tester.course.runs.grades_database import Store
 from tester.engine.interrupts import STOPPED
 from tester.instructor.autograders import gradescope_run
 from tester.instructor.autograders.gradescope_zip import AutograderSettings
+from tests.harness.courses import rules_in
 from tests.harness.tester.course import short_parts
 from tests.harness.tester.course.handed_in import GOOD, make_folder
 from tests.harness.tester.course.made_up import HARNESS, PASSED, outcomes, submission
@@ -30,7 +30,7 @@ def results_after(tmp_path, monkeypatch):
     settings = json.dumps(AutograderSettings(parts=("2A",), runs=2).as_json()).encode()
     make_folder(tmp_path / "source", {"settings.json": settings, "course.toml": b"", "secret": b"0123456789abcdef"})
     make_folder(tmp_path / "submission", GOOD)
-    work, rules = submission(gradescope_run.NAME), load_course(None, parts=["2A"], runs=2).tests
+    work, rules = submission(gradescope_run.NAME), rules_in(None, parts=["2A"], runs=2).tests
 
     def run(code, statuses):
         found = [it for rule, runs in zip(rules, statuses, strict=True) for it in outcomes(work.digest, rule, runs)]

@@ -11,7 +11,6 @@ import openpyxl
 import pytest
 
 from labrpc.errors import UsageError
-from tester.course.rules.course_rules import course_from
 from tester.course.submission.submission import Submission
 from tester.course.submission.submission_names import safe_name
 from tester.instructor.intake.download_names import owners_in
@@ -20,6 +19,7 @@ from tester.instructor.intake.students_in_list import read_names
 from tester.instructor.platforms.owner import Owner
 from tester.instructor.term import lateness
 from tester.instructor.term.facts import Facts
+from tests.harness.courses import rules_from
 from tests.harness.tester.instructor.recorded import by_file, recorded
 from tests.harness.verdicts import golden, golden_error
 
@@ -46,7 +46,7 @@ def late(
 ) -> dict[str, float]:
     """The days of everybody who is late by a list."""
     path.write_bytes(content if isinstance(content, bytes) else content.encode())
-    found, _ = by_file(path, course_from(tomllib.loads(rules), "", ["2A"]), hand_ins(names, folder))
+    found, _ = by_file(path, rules_from(tomllib.loads(rules), ["2A"]), hand_ins(names, folder))
     return {
         each.original: each.result.days_late
         for each in found
@@ -180,7 +180,7 @@ def test_a_name_that_meets_nobody_stops_the_grading(tmp_path):
 
 def test_an_empty_cell_counts_as_on_time_with_a_warning(tmp_path):
     (tmp_path / "late.csv").write_text("name,days_late\njdoe,\nasmith,0\n")
-    _, said = by_file(tmp_path / "late.csv", course_from({}, ""), hand_ins(["jdoe", "asmith"]))
+    _, said = by_file(tmp_path / "late.csv", rules_from({}), hand_ins(["jdoe", "asmith"]))
     assert said == [f"{tmp_path / 'late.csv'} does not say when jdoe submitted, so their work counts as on time"]
 
 
@@ -188,8 +188,8 @@ def test_an_empty_cell_counts_as_on_time_with_a_warning(tmp_path):
 def test_a_list_may_name_those_who_were_graded_before(tmp_path, days_before, warnings):
     (tmp_path / "late.csv").write_text("name,days_late\njdoe,1\nasmith.zip,2\n")
     (tmp_path / "before.csv").write_text(f"name,days_late\nasmith,{days_before}\n")
-    by_file(tmp_path / "before.csv", course_from({}, ""), hand_ins(["asmith"]), before := Facts())
-    found, said = by_file(tmp_path / "late.csv", course_from({}, ""), hand_ins(["jdoe"]), before)
+    by_file(tmp_path / "before.csv", rules_from({}), hand_ins(["asmith"]), before := Facts())
+    found, said = by_file(tmp_path / "late.csv", rules_from({}), hand_ins(["jdoe"]), before)
     assert isinstance(found[0].result, Submission)
     assert found[0].result.days_late == 1
     assert ["asmith.zip" in text for text in said] == [True] * warnings
@@ -197,7 +197,7 @@ def test_a_list_may_name_those_who_were_graded_before(tmp_path, days_before, war
 
 def warnings_of(path: Path, content: str | bytes, names: Sequence[str], rules: str = DUE) -> list[str]:
     path.write_bytes(content if isinstance(content, bytes) else content.encode())
-    return by_file(path, course_from(tomllib.loads(rules), "", ["2A"]), hand_ins(names))[1]
+    return by_file(path, rules_from(tomllib.loads(rules), ["2A"]), hand_ins(names))[1]
 
 
 @pytest.mark.parametrize(
@@ -285,7 +285,7 @@ def test_namesakes_are_told_apart_by_what_else_the_list_says(tmp_path):
     ]
     lines = "Name,SID,Email,Submission ID,Lateness (H:M:S)\nBo Li,,b1@x.edu,7,24:00:00\nBo Li,,b2@x.edu,8,00:00:00\n"
     (tmp_path / "list.csv").write_text(lines)
-    found, _ = by_file(tmp_path / "list.csv", course_from({}, ""), two)
+    found, _ = by_file(tmp_path / "list.csv", rules_from({}), two)
     assert [each.result.days_late for each in found if isinstance(each.result, Submission)] == [1.0, 0.0]
 
 
@@ -293,7 +293,7 @@ def test_namesakes_are_told_apart_by_what_else_the_list_says(tmp_path):
 def test_a_day_of_moodles_that_has_begun_is_late(tmp_path):
     """It says 1 day from 24 hours on, and leaves out the minutes."""
     days = late(tmp_path / "list.csv", MOODLE, ["Li Wei_9_assignsubmission_file"])["Li Wei"]
-    rule = course_from(tomllib.loads("[late]\npercent_per_day = 10"), "").late
+    rule = rules_from(tomllib.loads("[late]\npercent_per_day = 10")).late
     assert (rule.taken(100, 1.0), rule.taken(100, days)) == (10, 20)  # type: ignore[arg-type]
 
 
@@ -318,9 +318,9 @@ def test_who_is_late_by_canvas_but_not_in_the_list_is_not_graded_as_on_time(tmp_
 
 def test_who_is_late_by_canvas_is_not_graded_as_on_time():
     files = hand_ins(["müllerzoë_LATE_12346_678902_x.zip", "doejane_12345_678901_x.zip"])
-    golden("\n".join(lateness.by_system(course_from({}, ""), files)))
+    golden("\n".join(lateness.by_system(rules_from({}), files)))
     with golden_error():
-        lateness.by_system(course_from(tomllib.loads("[late]\npercent_per_day = 10"), ""), files)
+        lateness.by_system(rules_from(tomllib.loads("[late]\npercent_per_day = 10")), files)
 
 
 # ------------------------------------------------------------------ summer time
@@ -388,7 +388,7 @@ def test_a_list_gives_hand_ins_the_names_of_students(tmp_path):
 def test_a_second_of_one_name_is_forgotten_with_the_next_grading():
     facts = Facts()
     for count in (3, 1):
-        recorded(course_from({}, ""), hand_ins(["ann"] * count), facts)
+        recorded(rules_from({}), hand_ins(["ann"] * count), facts)
         assert len(facts.work) == count
 
 

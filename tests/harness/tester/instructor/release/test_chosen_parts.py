@@ -11,6 +11,7 @@ import pytest
 
 from labrpc.errors import UsageError
 from tester.base.course_parts import use_course
+from tester.course.rules.course_file import load_course
 from tester.course.update.marker import Marker, marker_in
 from tester.instructor.planted_changes import ChangedSolution
 from tester.instructor.release.chosen_parts import about_parts, chosen_parts
@@ -52,28 +53,28 @@ def test_parts_build_on_each_other_as_handout_0_says():
 
 def test_a_lab_keeps_its_parts_and_its_kind():
     write_course("3A")
-    assert chosen_parts(COURSE, None) == ("3A",)
-    assert chosen_parts(COURSE, lab_with("2A", "2B")) == ("2A", "2B", "3A")
-    assert chosen_parts(None, lab_with("2A")) == ("2A",)
-    assert chosen_parts(COURSE, lab_with()) == ()
-    assert "new folder" in about_parts(COURSE, (), Path("lab"))[0]
-    assert "handout 0" in about_parts(COURSE, ("3A",), Path("lab"))[0]
+    assert chosen_parts(load_course(COURSE), None) == ("3A",)
+    assert chosen_parts(load_course(COURSE), lab_with("2A", "2B")) == ("2A", "2B", "3A")
+    assert chosen_parts(load_course(None), lab_with("2A")) == ("2A",)
+    assert chosen_parts(load_course(COURSE), lab_with()) == ()
+    assert "new folder" in about_parts(load_course(COURSE), (), Path("lab"))[0]
+    assert "handout 0" in about_parts(load_course(COURSE), ("3A",), Path("lab"))[0]
     with pytest.raises(UsageError, match="has part 7A"):
-        chosen_parts(COURSE, lab_with("7A"))
+        chosen_parts(load_course(COURSE), lab_with("7A"))
 
     COURSE.write_text('parts = ["3A"]')
-    assert chosen_parts(COURSE, None) == ()
-    assert about_parts(COURSE, (), Path("lab")) == []
-    assert chosen_parts(COURSE, lab_with("2A")) == ("2A", "3A")
+    assert chosen_parts(load_course(COURSE), None) == ()
+    assert about_parts(load_course(COURSE), (), Path("lab")) == []
+    assert chosen_parts(load_course(COURSE), lab_with("2A")) == ("2A", "3A")
 
 
 def test_a_part_of_the_course_builds_on_the_parts_of_its_packages():
     echo_course(Path())
     rules = COURSE.read_text().replace('"7A", "7B"', '"7B"') + "small_lab = true"
     COURSE.write_text(rules)
-    assert chosen_parts(COURSE, None) == ("7A", "7B")
+    assert chosen_parts(load_course(COURSE), None) == ("7A", "7B")
     COURSE.write_text(rules.replace('["echo"]', '["raft", "echo"]'))
-    assert chosen_parts(COURSE, None) == ("2A", "2B", "2C", "2D", "7A", "7B")
+    assert chosen_parts(load_course(COURSE), None) == ("2A", "2B", "2C", "2D", "7A", "7B")
 
 
 # ------------------------------------------------------------------ with a student

@@ -8,6 +8,7 @@ from pathlib import Path
 import pytest
 
 from labrpc.errors import UsageError
+from tester.course.rules.course_file import load_course
 from tester.course.update.marker import marker_in
 from tester.instructor.release.course_pages import course_pages
 from tester.instructor.release.release_rules import load_manifest
@@ -86,7 +87,7 @@ def test_an_update_without_the_course_keeps_its_words_and_names_its_new_pages(re
 
 
 def test_a_lab_does_not_pass_for_a_course_that_has_replaced_every_page(released):
-    assert course_pages(load_manifest(ROOT), released[0] / "lab/course.toml").keys() == HANDED_OUT.keys()
+    assert course_pages(load_manifest(ROOT), load_course(released[0] / "lab/course.toml")).keys() == HANDED_OUT.keys()
 
 
 @pytest.mark.parametrize(
@@ -97,4 +98,4 @@ def test_a_lab_does_not_pass_for_a_course_that_has_replaced_every_page(released)
 def test_a_bad_page_stops_the_release(tmp_path, content, said):
     make_folder(tmp_path, {"course.toml": b"", "docs/handouts/2a-hints.md": content})
     with pytest.raises(UsageError, match=said):
-        checked_tree(ROOT, tmp_path / "course.toml")
+        checked_tree(ROOT, load_course(tmp_path / "course.toml"))

@@ -11,6 +11,7 @@ import pytest
 from rich.console import Console
 
 from tester.base.course_parts import use_course
+from tester.course.rules.course_file import load_course
 from tester.course.runs.allowances import Allowance
 from tester.course.runs.grades_database import Store
 from tester.instructor.release import given_raft
@@ -49,7 +50,9 @@ def set_time(monkeypatch):
 
 def announced() -> str:
     printed = io.StringIO()
-    announce_raft(Console(file=printed), COURSE, ["given/raft/raft.py"] if is_raft_due(COURSE) else [])
+    announce_raft(
+        Console(file=printed), load_course(COURSE), ["given/raft/raft.py"] if is_raft_due(load_course(COURSE)) else []
+    )
     return printed.getvalue()
 
 
@@ -74,10 +77,10 @@ def announced() -> str:
 def test_the_raft_waits_for_the_last_deadline_of_any_student(set_time, rules, lists, end):
     make_folder(Path(), {path: text.encode() for path, text in {"course.toml": RULES + rules, **lists}.items()})
     set_time(end)
-    assert not is_raft_due(COURSE)
+    assert not is_raft_due(load_course(COURSE))
     assert f"until 2030-10-{end} UTC" in announced()
     set_time(end, seconds=1)
-    assert is_raft_due(COURSE)
+    assert is_raft_due(load_course(COURSE))
 
 
 @pytest.mark.slow
@@ -102,14 +105,14 @@ def test_an_extension_still_counts_after_its_file_is_deleted(set_time):
 def test_the_raft_waits_for_a_deadline_that_is_unknown(set_time, files, expected):
     make_folder(Path(), {path: text.encode() for path, text in files.items()})
     set_time("31 12:00")
-    assert not is_raft_due(COURSE)
+    assert not is_raft_due(load_course(COURSE))
     assert expected in announced()
 
 
 @pytest.mark.parametrize("has_key", [True, False])
 def test_a_course_without_part_2_gets_the_raft_at_once_if_it_asks(has_key):
     COURSE.write_text(f'parts = ["3B"]\ndue = 2090-10-10T12:00:00Z\ninstructor.given_raft = {str(has_key).lower()}')
-    assert is_raft_due(COURSE) == has_key
+    assert is_raft_due(load_course(COURSE)) == has_key
     assert ("THE SOLUTION OF PART 2" in announced()) == has_key
 
 

@@ -16,6 +16,7 @@ from pathlib import Path
 import pytest
 
 from labrpc.errors import UsageError
+from tester.course.rules.course_file import load_course
 from tester.instructor.lists.archives import packed, zipped
 from tester.instructor.printing import command
 from tester.instructor.printing.pdf_files import Printout
@@ -218,12 +219,12 @@ def test_answers_and_solutions_are_recognised_in_any_wrapping(tmp_path):
     rules = tmp_path / "course.toml"
 
     with pytest.raises(UsageError) as refusal:
-        check_own_files(load_manifest(ROOT), None, files | questions)
+        check_own_files(load_manifest(ROOT), load_course(None), files | questions)
 
     [advice] = re.findall(r"`(publish = .*?)`", str(refusal.value))
     assert tomllib.loads(advice)["publish"] == sorted(files)
     rules.write_text(f"[instructor]\n{advice}")
-    check_own_files(load_manifest(ROOT), rules, files | questions)
+    check_own_files(load_manifest(ROOT), load_course(rules), files | questions)
 
 
 @pytest.mark.weekly
@@ -334,7 +335,7 @@ def test_a_page_that_stays_back_for_its_spelling_is_named_with_the_right_one(cou
 def test_the_secret_is_recognised_in_an_archive(course):
     files = {"docs/all.zip": zipped({"a": Path("secret").read_bytes()})}
     with pytest.raises(UsageError, match="contain your secret"):
-        check_own_files(load_manifest(ROOT), Path("course.toml"), files)
+        check_own_files(load_manifest(ROOT), load_course(Path("course.toml")), files)
 
 
 @pytest.mark.parametrize(

@@ -10,6 +10,7 @@ from rich.console import Console
 from labrpc.errors import UsageError
 from tester.base.course_parts import course_files, use_course
 from tester.base.material import LABS
+from tester.course.rules.course_file import load_course
 from tester.instructor.release.own_parts import files_of_own_parts
 from tester.instructor.release.pytest_marks import KNOWN, course_marks, name_of
 from tester.instructor.release.write_release import write_release
@@ -83,11 +84,11 @@ def test_damaged_settings_are_named(tmp_path):
 def test_a_release_stops_until_the_mark_is_registered_and_then_students_can_select_it(tmp_path, capsys):
     course, lab = make_course(tmp_path / "course", "@pytest.mark.lengthy"), tmp_path / "lab"
     with pytest.raises(UsageError, match="unknown mark lengthy"):
-        write_release(Console(), out=lab, force=False, git=False, course=course)
+        write_release(Console(), out=lab, force=False, git=False, course=load_course(course))
     assert not lab.exists()
 
     course.with_name("pytest.ini").write_text(SETTINGS["pytest.ini"])
-    write_release(Console(), out=lab, force=False, git=False, course=course)
+    write_release(Console(), out=lab, force=False, git=False, course=load_course(course))
 
     assert "(lengthy)" in capsys.readouterr().out
     collected, code = run(lab, "python -m pytest --collect-only -q -m lengthy")

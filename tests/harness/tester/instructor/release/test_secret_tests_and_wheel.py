@@ -15,6 +15,7 @@ from rich.console import Console
 
 from labrpc.errors import UsageError
 from tester.base.course_parts import use_course
+from tester.course.rules.course_file import load_course
 from tester.course.update.marker import MARKER, marker_of, read_marker
 from tester.course.update.small_lab import whole_tree
 from tester.course.update.students_wheel import wheel_of
@@ -201,7 +202,9 @@ def test_an_earlier_release_is_packed_as_it_is_unless_it_now_has_secrets(course,
 
     def pack(rules: Path | None) -> None:
         try:
-            write_release(Console(), out=lab, force=False, git=False, course=rules, wheel=tmp_path / "dist")
+            write_release(
+                Console(), out=lab, force=False, git=False, course=load_course(rules), wheel=tmp_path / "dist"
+            )
         finally:
             use_course(None)
 

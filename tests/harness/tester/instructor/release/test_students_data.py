@@ -12,6 +12,7 @@ import pytest
 
 from tester.base.course_parts import use_course
 from tester.course.check.edited_files import edited_files
+from tester.course.rules.course_file import load_course
 from tester.instructor.release.drift import drift
 from tester.instructor.release.students_data import students_data
 from tests.harness.own_pytest import outside_of_pytest, run_tester
@@ -117,13 +118,13 @@ def test_a_lab_gets_its_data_keeps_it_in_an_update_and_is_compared_with_the_cour
     assert run_tester("update", "lab")[0] == 0
     assert [name for name in DATA if (lab / "tests/labs" / name).exists()] == ["a.txt"]
     use_course(RULES)
-    assert drift(lab, RULES, ["7A"]) == []
+    assert drift(lab, load_course(RULES), ["7A"]) == []
 
     for folder in (tmp_path, lab):  # after the second edit, only the lab's record of its files is outdated
         (folder / "tests/labs/a.txt").write_text("2")
-        assert ["a.txt" in warning for warning in drift(lab, RULES, ["7A"])] == [True]
+        assert ["a.txt" in warning for warning in drift(lab, load_course(RULES), ["7A"])] == [True]
     assert run_tester("update", "lab", "--course", "course.toml")[0] == 0
-    assert (drift(lab, RULES, ["7A"]), edited_files(lab)) == ([], [])
+    assert (drift(lab, load_course(RULES), ["7A"]), edited_files(lab)) == ([], [])
 
 
 @pytest.mark.slow

@@ -13,6 +13,7 @@ from rich.console import Console
 
 from tester.base.course_parts import use_course
 from tester.clusters import options
+from tester.course.rules.course_file import load_course
 from tester.instructor.release import trial_runs
 from tests.harness.own_pytest import run_tester
 from tests.harness.tester.course.handed_in import make_folder
@@ -52,7 +53,7 @@ def add_test(statement: str) -> None:
 def tried() -> str:
     printed = io.StringIO()
     use_course(Path("course.toml"))
-    trial_runs.try_own_tests(Console(file=printed), Path("course.toml"))
+    trial_runs.try_own_tests(Console(file=printed), load_course(Path("course.toml")))
     return printed.getvalue()
 
 

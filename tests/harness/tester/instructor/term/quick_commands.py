@@ -22,6 +22,7 @@ import pytest
 from labrpc.base.verdict import ASSERTION
 from tester.clusters.subjects import Topics
 from tester.course.rules import course_rules, grading_options
+from tester.course.rules.course_file import load_course
 from tester.course.runs import grades_database
 from tester.course.runs.grades_database import Store
 from tester.course.runs.jobs_and_outcomes import Outcome, Status
@@ -105,14 +106,18 @@ class QuickCourse:
         paths = {"out": self.folder / "grades", "course": self.folder / "course.toml", "seeds": self.folder / "seeds"}
         with pytest.MonkeyPatch.context() as patch:
             patch.setattr(read_class, "take_all", lambda *_, **__: _taken(files, download))
-            request = GradeRequest([download], parts=part, **paths | self._with_files(options))
+            arguments = paths | self._with_files(options)
+            arguments["course"] = load_course(arguments["course"])
+            request = GradeRequest([download], parts=part, **arguments)
             code = grade.grade(console, console, request)
             assert code == any(line.startswith("refused") for line in said), said
         return said
 
     def upload(self, part: str, gradebook: str, **options: Any) -> Filled:
         path = self.write("gradebook.csv", gradebook)
-        return fill(path, grades=self.folder / "grades", parts=part.split(","), **self._with_files(options))
+        arguments = self._with_files(options)
+        arguments["course"] = load_course(arguments.get("course"))
+        return fill(path, grades=self.folder / "grades", parts=part.split(","), **arguments)
 
     def rows(self, name: str = "class.csv") -> list[dict[str, str]]:
         with (self.folder / "grades" / name).open(encoding="utf-8-sig") as file:

@@ -12,7 +12,6 @@ import pytest
 
 from labrpc.errors import UsageError
 from tester.course.rules.arrival import Arrival
-from tester.course.rules.course_rules import course_from
 from tester.course.rules.seeds import HiddenSeeds
 from tester.course.runs.allowances import Allowance, with_slip_days
 from tester.course.runs.grades_database import Store
@@ -23,6 +22,7 @@ from tester.instructor.results.write_results import write
 from tester.instructor.term.exceptions_list import read_exceptions
 from tester.instructor.term.facts import Facts
 from tester.instructor.term.points import derive
+from tests.harness.courses import rules_from
 from tests.harness.tester.course.a_class import GIT
 from tests.harness.tester.course.handed_in import make_folder
 from tests.harness.tester.course.made_up import PASSED, MadeUpStore, a_rule, outcomes
@@ -51,7 +51,7 @@ PARTS = ["2A", "2B", "3A"]
 @pytest.fixture(scope="module")
 def course():
     """Three parts of 50 points, of which 3A is due first."""
-    rules = course_from(tomllib.loads(RULES), "", PARTS)
+    rules = rules_from(tomllib.loads(RULES), PARTS)
     return replace(rules, tests=tuple(a_rule(part, f"test_{part}", points=50, runs=1) for part in PARTS))
 
 
@@ -204,7 +204,7 @@ def test_a_line_without_effect_is_named_unless_its_part_is_not_graded_yet(tmp_pa
 def test_the_list_of_late_students_may_have_extensions(tmp_path):
     path = tmp_path / "late.csv"
     path.write_text("name,timestamp,extension\nann,2026-11-01 19:30,2026-11-03 20:00\nbob,2026-11-03 08:00,1\n")
-    found, said = by_file(path, course_from(tomllib.loads(RULES), "", ["2A"]), hand_ins(["ann", "bob"]))
+    found, said = by_file(path, rules_from(tomllib.loads(RULES), ["2A"]), hand_ins(["ann", "bob"]))
     assert ([each.result.days_late for each in found], said) == ([0, 1.5], [])
 
 

@@ -6,12 +6,12 @@ import datetime
 import difflib
 import zoneinfo
 from collections.abc import Mapping, Sequence
+from pathlib import Path
 from typing import Any
 
 from labrpc.errors import UsageError
-from tester.course.rules.days_late import in_zone
 
-__all__ = ["INSTRUCTOR", "CourseTable", "suggestion"]
+__all__ = ["INSTRUCTOR", "CourseTable", "in_zone", "suggestion"]
 
 INSTRUCTOR = "instructor"
 """The name of the table in course.toml that only the instructor's commands read."""
@@ -51,6 +51,21 @@ def suggestion(key: str, known: Mapping[str, object] | Sequence[str]) -> str:
     return f"; did you mean {near[0]}?" if near else f"; there are {', '.join(known)}"
 
 
+def in_zone(time: datetime.datetime, zone: datetime.tzinfo, where: str) -> datetime.datetime:
+    """Interprets a `time` without a UTC offset as local time in `zone`.
+
+    Raises:
+        UsageError: because of a clock change, that local time occurs twice or never.
+    """
+    first, second = (time.replace(tzinfo=zone, fold=fold) for fold in (0, 1))
+    if first.utcoffset() != second.utcoffset():
+        raise UsageError(
+            f"{where}: {time} occurs twice or never in {zone}, because the clocks change then; add a UTC offset, such "
+            "as +02:00"
+        )
+    return first
+
+
 class CourseTable:
     """A table of course.toml, read key by key. `done` raises an error for any key that was not read."""
 
@@ -58,54 +73,73 @@ class CourseTable:
         self.data, self.where, self.path = data, where, path
         self._asked: dict[str, None] = {}
 
+    @classmethod
+    def top_of(cls, data: dict[str, Any], path: Path | None) -> CourseTable:
+        """Returns the top table of the course file at `path`, whose parsed TOML is `data`."""
+        return cls(data, "" if path is None else f"{path}: ")
+
     def at(self, key: str) -> str:
         return f"{self.where}{self.path}{key}"
 
     def wrong(self, key: str, text: str) -> UsageError:
         return UsageError(f"{self.at(key)} {text}")
 
-    def _get(self, key: str, default: Any) -> Any:
+    def value(self, key: str, default: Any = None) -> Any:
+        """Reads a value of any type. The caller checks it, and raises `wrong`."""
         self._asked[key] = None
         return self.data.get(key, default)
 
     def text(self, key: str, default: str) -> str:
-        value = self._get(key, default)
+        value = self.value(key, default)
         if not isinstance(value, str) or not value.isprintable() or len(value) > 200:
             raise self.wrong(key, f"is {value!r}, not a text on one line of at most 200 characters")
         return value
 
     def paragraphs(self, key: str) -> str:
         """Reads a text of any length, or returns "" if `key` is missing."""
-        value = self._get(key, "")
+        value = self.value(key, "")
         if not isinstance(value, str):
             raise self.wrong(key, f"is {value!r}, not a text; write it between ''' and '''")
         return value.strip()
 
     def word(self, key: str, default: str, known: Sequence[str]) -> str:
-        value = self._get(key, default)
+        value = self.value(key, default)
         if value not in known:
             raise self.wrong(key, f"is {value!r}, not one of {', '.join(known)}")
         return str(value)
 
-    def names(self, key: str, known: Mapping[str, object], default: list[str]) -> list[str]:
-        value = self._get(key, default)
+    def names(self, key: str, known: Mapping[str, object]) -> tuple[str, ...]:
+        """Reads a list of at least one name, or returns () if `key` is missing."""
+        value = self.value(key)
+        if value is None:
+            return ()
         if not isinstance(value, list) or not value:
             raise self.wrong(key, f"is {value!r}, not a list of names chosen from {', '.join(known)}")
         for name in value:
             if not isinstance(name, str) or name not in known:
                 raise self.wrong(key, f"names {name!r}, not one of {', '.join(known)}")
+        return tuple(value)
+
+    def flag(self, key: str) -> bool:
+        value = self.value(key, False)
+        if not isinstance(value, bool):
+            raise self.wrong(key, f"is {value!r}, not true or false")
         return value
 
+    def files(self, key: str) -> tuple[str, ...]:
+        paths = self.value(key, [])
+        if not isinstance(paths, list) or not all(isinstance(path, str) for path in paths):
+            raise self.wrong(key, f'is {paths!r}; write a list of files, such as ["docs/handouts/2a-answers.md"]')
+        return tuple(Path(path).as_posix() for path in paths)
+
     def whole(self, key: str, default: int, least: int, most: int) -> int:
-        value = self._get(key, default)
+        value = self.value(key, default)
         if not isinstance(value, int) or isinstance(value, bool) or not least <= value <= most:
             raise self.wrong(key, f"is {value!r}, not a whole number in {least}..{most}")
         return value
 
-    def whole_or_word(
-        self, key: str, default: int | str | None, least: int, most: int, known: Sequence[str]
-    ) -> int | str | None:
-        value = self._get(key, default)
+    def whole_or_word(self, key: str, least: int, most: int, known: Sequence[str]) -> int | str | None:
+        value = self.value(key)
         if value is None:
             return None
         if not isinstance(value, str):
@@ -116,7 +150,7 @@ class CourseTable:
 
     def number(self, key: str, default: Any, least: float, most: float, *, above: bool = False) -> Any:
         """Reads a number in `least`..`most`. With `above`, `least` itself is not allowed. The default may be None."""
-        value = self._get(key, default)
+        value = self.value(key, default)
         if value is None:
             return None
         is_number = isinstance(value, int | float) and not isinstance(value, bool)
@@ -138,7 +172,7 @@ class CourseTable:
 
     def date(self, key: str, zone: zoneinfo.ZoneInfo | None) -> datetime.datetime | None:
         """Reads a date and time, or returns None if `key` is missing. A time without a UTC offset is in `zone`."""
-        value = self._get(key, None)
+        value = self.value(key)
         if value is None:
             return None
         if not isinstance(value, datetime.datetime) or (value.tzinfo is None and zone is None):
@@ -159,7 +193,7 @@ class CourseTable:
         return value
 
     def table(self, key: str) -> CourseTable:
-        value = self._get(key, {})
+        value = self.value(key, {})
         if not isinstance(value, dict):
             other = f", or {key}s = … for a list" if isinstance(value, list) else ""
             raise self.wrong(key, f"is {value!r}, not a table; write [{self.path}{key}]{other}")

@@ -13,24 +13,11 @@ from collections.abc import Sequence
 from pathlib import Path
 from typing import Any
 
-import tomli_w
-
 from labrpc.errors import UsageError
-from tester.base.course_parts import read_course, use_course
-from tester.course.rules.course_table import INSTRUCTOR, CourseTable
+from tester.base.course_table import INSTRUCTOR, CourseTable
 from tester.parts import PARTS
 
-__all__ = [
-    "KEYS",
-    "PAPERS",
-    "InstructorTable",
-    "alternatives_of",
-    "has_table",
-    "is_set",
-    "path_in",
-    "published_files",
-    "without_table",
-]
+__all__ = ["KEYS", "PAPERS", "InstructorTable", "alternatives_of"]
 
 _PART = "{part}"
 _PATHS = (
@@ -73,51 +60,16 @@ def alternatives_of(key: str) -> tuple[str, ...]:
     return next((group for group in _ALTERNATIVES if key in group), (key,))
 
 
-def has_table(path: Path) -> bool:
-    """Whether `path` is a course file that has an [instructor] table.
-
-    Raises:
-        UsageError: the file cannot be read.
-    """
-    return path.is_file() and INSTRUCTOR in read_course(path)
-
-
-def path_in(course: Path, key: str) -> Path | None:
-    """Returns where the course keeps its lab, results or secret, or None if the course has switched `key` off."""
-    if not has_table(course):
-        return course.parent / _DEFAULT_PATHS[key]
-    table = InstructorTable(course)
-    return table.value(key, (), "") or table.default(key)
-
-
-def is_set(course: Path | None, flag: str) -> bool:
-    """Whether the course has `flag = true` under [instructor]. The flag must have one value for the whole term."""
-    return course is not None and has_table(course) and bool(InstructorTable(course).value(flag, (), ""))
-
-
-def published_files(course: Path | None) -> set[str]:
-    """Returns the paths of the files that students may get although they contain a solution or an answer."""
-    if course is None or not has_table(course):
-        return set()
-    return set(InstructorTable(course).value("publish", (), "") or ())
-
-
-def without_table(path: Path, **added: object) -> bytes:
-    """Returns the course file without [instructor] and comments, and with those of the `added` keys that it lacks."""
-    data = read_course(path)
-    rules = {key: value for key, value in (added | data).items() if key != INSTRUCTOR}
-    return tomli_w.dumps(rules).encode()
-
-
 class InstructorTable:
-    """The [instructor] table of the course file at `path`. It is empty if the file has no such table.
+    """The [instructor] table in the TOML `data` of the course file at `path`. It is empty if there is no such table.
 
     Raises:
-        UsageError: the file cannot be read, or the table is invalid.
+        UsageError: the table is invalid.
     """
 
-    def __init__(self, path: Path) -> None:
-        self._path, top = path, CourseTable(use_course(path), f"{path}: ")
+    def __init__(self, data: dict[str, Any], path: Path | None) -> None:
+        self._path = path
+        top = CourseTable.top_of(data, path)
         of_course = [("", table) for table in (top, top.table("late"), *top.tables("test").values())]
         of_parts = [(f".{part}", table) for part, table in top.tables("part").items()]
         for name, other in (*of_course, *of_parts):
@@ -138,7 +90,7 @@ class InstructorTable:
                 )
         self._check_lab()
 
-    def value(self, key: str, parts: Sequence[str], option: str) -> Any:
+    def value(self, key: str, parts: Sequence[str] = (), option: str = "") -> Any:
         """Returns the value of `key` for `parts`, or None if the table does not set it.
 
         Raises:
@@ -152,10 +104,21 @@ class InstructorTable:
             )
         return found.pop()
 
+    def place(self, key: str, part: str = "") -> Path | None:
+        """Returns the path that `key` names, or else its default. Returns None if the course has switched `key` off."""
+        return self._value(key, part) or self.default(key, part)
+
+    @property
+    def published_files(self) -> set[str]:
+        """The paths of the files that students may get although they contain a solution or an answer."""
+        return set(self.value("publish") or ())
+
     def default(self, key: str, part: str = "") -> Path | None:
         """Returns the default path for `key`. There is none if the table sets the key or an alternative to it."""
+        if self._path is None or key not in _DEFAULT_PATHS:
+            return None
         values = {**self._common, **self._of_part.get(part, {})}
-        if key not in _DEFAULT_PATHS or key in values or any(map(values.get, alternatives_of(key))):
+        if key in values or any(map(values.get, alternatives_of(key))):
             return None
         path = self._path.parent / _DEFAULT_PATHS[key].replace(_PART, part)
         lab = self._value("lab", "")
@@ -168,7 +131,9 @@ class InstructorTable:
         value = (own if is_own else self._common).get(key) or None
         if isinstance(value, str):
             value = value.replace(_PART, part)
-        return self._path.parent / os.path.expanduser(value) if value and key in _PATHS else value
+        if value and self._path and key in _PATHS:
+            return self._path.parent / os.path.expanduser(value)
+        return value
 
     def _check_lab(self) -> None:
         lab = self._value("lab", "")
@@ -202,9 +167,7 @@ def _values(table: CourseTable) -> dict[str, Any]:
 
 def _checked(table: CourseTable, key: str) -> object:
     if key in _FLAGS:
-        if table.data[key] is not True:
-            raise table.wrong(key, f"is {table.data[key]!r}, not true or false")
-        return True
+        return table.flag(key)
     if key in ("workers", "least"):
         return table.whole(key, 1, 1, 100 if key == "least" else _MOST)
     if key in ("of", "wall_limit"):
@@ -212,15 +175,8 @@ def _checked(table: CourseTable, key: str) -> object:
     if key == "paper":
         return table.word(key, "", PAPERS)
     if key == "publish":
-        return _file_list(table, key)
+        return table.files(key)
     text = table.text(key, "")
     if key in _PATHS and "{" in text.replace(_PART, ""):
         raise table.wrong(key, f"is {text!r}, but only {_PART} is allowed as a placeholder")
     return text
-
-
-def _file_list(table: CourseTable, key: str) -> tuple[str, ...]:
-    paths = table.data[key]
-    if not isinstance(paths, list) or not all(isinstance(path, str) for path in paths):
-        raise table.wrong(key, f'is {paths!r}; write a list of files, such as ["docs/handouts/2a-answers.md"]')
-    return tuple(Path(path).as_posix() for path in paths)
