@@ -16,6 +16,7 @@ import typer.main
 from hypothesis import HealthCheck, settings
 from hypothesis.internal.conjecture import providers
 
+import tester.instructor  # noqa: F401 - as under `tester`, it supplies the starter code of a checkout
 from labrpc.base.random_streams import Streams
 from labrpc.simulation.disturbance import Disturbance
 from labrpc.virtual.busy_threads import busy_listeners

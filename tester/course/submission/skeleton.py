@@ -3,18 +3,22 @@
 from __future__ import annotations
 
 import functools
-import importlib
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from pathlib import Path
 
 from tester.base.material import HARNESS_ROOT, SKELETON
 from tester.base.stored_files import load
 from tester.parts import PACKAGES, course_folder
 
-__all__ = ["skeleton"]
+__all__ = ["derive_with", "skeleton"]
 
-_MAKER = "tester.instructor.release.skeleton_files"
-"""The module that cuts the skeleton out of the reference. Students do not have it."""
+_derive: Callable[[], Mapping[str, bytes]] | None = None
+
+
+def derive_with(function: Callable[[], Mapping[str, bytes]]) -> None:
+    """Names the function that cuts the skeleton out of the reference. Students do not have one."""
+    global _derive
+    _derive = function
 
 
 def skeleton() -> Mapping[str, bytes]:
@@ -26,6 +30,6 @@ def skeleton() -> Mapping[str, bytes]:
 def _skeleton(course: Path | None, packages: tuple[str, ...]) -> Mapping[str, bytes]:
     """Loads or generates the skeleton. The arguments are only the cache key, since a course may add its own parts."""
     stored = HARNESS_ROOT / SKELETON
-    if stored.is_file():
+    if stored.is_file() or _derive is None:
         return {path: source.encode() for path, source in load(stored, dict[str, str]).items()}
-    return dict(importlib.import_module(_MAKER).skeleton_files())
+    return _derive()
