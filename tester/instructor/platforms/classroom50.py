@@ -12,7 +12,7 @@ is renamed, the whole name of the repository is used, and a student then has a d
 from __future__ import annotations
 
 import json
-from collections.abc import Collection, Iterable, Sequence
+from collections.abc import Collection, Iterable
 from itertools import takewhile
 from pathlib import Path
 
@@ -132,18 +132,11 @@ if __name__ == "__main__":
 '''
 
 
-def write_autograder(
-    tree: Path, out: Path, *, parts: Sequence[str], runs: int | None, minutes: int, force: bool
-) -> Path:
+def write_autograder(out: Path, check: github.PushCheck, *, minutes: int, force: bool) -> Path:
     """Writes Classroom 50's autograder.py into the folder `out`, and returns the file's path.
 
-    `tree` is the folder with the students' copy of the lab, as `tester release` wrote it.
-
     Raises:
-        UsageError: `tree` is not a lab, a part does not exist, or a different autograder.py exists and `force` is
-            False.
+        UsageError: a different autograder.py exists and `force` is False.
     """
-    options = github.check_options(tree, parts, runs)
-    return github.write_new(
-        out / "autograder.py", _AUTOGRADER.format(options=json.dumps(options), minutes=minutes), force
-    )
+    text = _AUTOGRADER.format(options=json.dumps(check.options), minutes=minutes)
+    return github.write_new(out / "autograder.py", text, force)

@@ -16,7 +16,7 @@ from tester.course.rules.runs_sentence import runs_sentence
 from tester.course.runs.grades_database import Store
 from tester.course.update.marker import MARKER, default_runs_of, marker_of
 from tester.instructor.lists.archives import zipped
-from tester.instructor.platforms.github import check_options
+from tester.instructor.platforms.github import push_check
 from tester.instructor.term.facts import stored_course
 from tests.harness.courses import rules_in
 from tests.harness.own_pytest import run_tester
@@ -93,8 +93,8 @@ def test_a_check_and_a_workflow_follow_their_lab(tmp_path, monkeypatch, is_old, 
     lab = marked_lab(tmp_path, is_old=is_old)
     monkeypatch.setattr(check, "material_root", lambda: lab)
     assert check._load(None, None, ["2A"], None)[1].tests[0].runs == runs
-    assert check_options(lab, [], None, needs="") == options
-    assert check_options(lab, [], 7, needs="") == ["--runs", "7"]
+    assert push_check(lab, [], None).options == options
+    assert push_check(lab, [], 7).options == ["--runs", "7"]
 
 
 @pytest.mark.slow
