@@ -35,11 +35,11 @@ def show_part(out: Console, found: SubmissionScore, name: str, solution: Path | 
             _show_test(out, test, solution)
 
 
-def show_secret_tests(out: Console, course: Rules, part: str) -> None:
-    secret = [rule for rule in course.withheld if rule.part == part]
+def show_secret_tests(out: Console, rules: Rules, part: str) -> None:
+    secret = [rule for rule in rules.withheld if rule.part == part]
     if secret:
         tests = "1 secret test counts" if len(secret) == 1 else f"{len(secret)} secret tests count"
-        points = shown(course.secret_points([part]))
+        points = shown(rules.secret_points([part]))
         say(out, f"  {tests} too, for {points} more points; only your instructor can run secret tests", "yellow")
 
 

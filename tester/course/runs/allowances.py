@@ -49,7 +49,7 @@ class Allowance(msgspec.Struct, frozen=True):
 
 
 def with_slip_days(
-    exceptions: Mapping[str, Allowance], submissions: Iterable[Submission], course: Rules
+    exceptions: Mapping[str, Allowance], submissions: Iterable[Submission], rules: Rules
 ) -> tuple[dict[str, Allowance], int | None]:
     """Spends one student's slip days on late parts.
 
@@ -60,19 +60,19 @@ def with_slip_days(
         exceptions: the allowances that the instructor has granted this student, by part.
         submissions: all submissions of this student.
     """
-    found, left = dict(exceptions), course.slip_days or 0
+    found, left = dict(exceptions), rules.slip_days or 0
     handed_in = {part: submission for submission in submissions for part in submission.parts}
     spent: dict[object, int] = {}
     for part in sorted(
-        handed_in, key=lambda part: (course.due[part].timestamp() if part in course.due else math.inf, part)
+        handed_in, key=lambda part: (rules.due[part].timestamp() if part in rules.due else math.inf, part)
     ):
         allowed = found.get(part, Allowance())
         days = allowed.days_beyond(handed_in[part].days_late)
-        if allowed.points is not None or not course.late_of(part).taken(Fraction(1), days):
+        if allowed.points is not None or not rules.late_of(part).taken(Fraction(1), days):
             continue
-        together = handed_in[part].digest, course.due.get(part), handed_in[part].days_late
+        together = handed_in[part].digest, rules.due.get(part), handed_in[part].days_late
         before = spent.get(together, 0)
         found[part] = replace(allowed, slip_days=min(before + left, math.ceil(days)))
         spent[together] = max(before, found[part].slip_days)
         left -= spent[together] - before
-    return found, left if course.slip_days else None
+    return found, left if rules.slip_days else None

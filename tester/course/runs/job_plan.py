@@ -15,9 +15,9 @@ from tester.parts import packages_of
 __all__ = ["check_runs", "jobs_of"]
 
 
-def check_runs(course: Rules, seeds: Seeds) -> None:
+def check_runs(rules: Rules, seeds: Seeds) -> None:
     """Raises `UsageError` if there are fewer seeds than a test has runs."""
-    most = max((rule.runs for rule in course.tests), default=0)
+    most = max((rule.runs for rule in rules.tests), default=0)
     if seeds.most is not None and most > seeds.most:
         raise UsageError(
             f"{most} runs of a test need {most} seeds, but the list of seeds has only {seeds.most}; add seeds, or use "
@@ -26,7 +26,7 @@ def check_runs(course: Rules, seeds: Seeds) -> None:
 
 
 def jobs_of(
-    course: Rules,
+    rules: Rules,
     submissions: Iterable[Submission],
     seeds: Seeds,
     seeds_before: Callable[[Submission, str], Mapping[tuple[str, int], int]] = lambda submission, part: {},
@@ -47,10 +47,10 @@ def jobs_of(
         seen.add(submission.digest)
         name = safe_name(submission.original or submission.name)
         there = {path.partition("/")[0] for path in submission.files}
-        before = {part: seeds_before(submission, part) for part in course.parts if there.issuperset(packages_of(part))}
-        rules = [rule for rule in course.tests if rule.part in before]
-        for run in range(max((rule.runs for rule in rules), default=0)):
-            for rule in rules:
+        before = {part: seeds_before(submission, part) for part in rules.parts if there.issuperset(packages_of(part))}
+        test_rules = [rule for rule in rules.tests if rule.part in before]
+        for run in range(max((rule.runs for rule in test_rules), default=0)):
+            for rule in test_rules:
                 if run < rule.runs:
                     seed = before[rule.part].get((rule.test, run), seeds.seed(name, rule.test, run))
                     yield Job(submission.digest, rule.part, rule.test, run, seed)

@@ -56,7 +56,7 @@ class GradingProgress:
         store: Store,
         jobs: Sequence[Job],
         pool: Pool,
-        course: Rules,
+        rules: Rules,
         passed: PassedRuns | None = None,
         *,
         is_own_code: bool = False,
@@ -75,7 +75,7 @@ class GradingProgress:
                 pool,
                 ended,
                 self.doubt,
-                rules=course.tests,
+                rules=rules.tests,
                 on_needless=self.needless,
                 is_own_code=is_own_code,
             )

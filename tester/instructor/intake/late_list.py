@@ -61,13 +61,13 @@ class LateList:
     ignored: tuple[str, ...] = ()
 
 
-def due_of(course: Rules, option: str) -> datetime.datetime:
+def due_of(rules: Rules, option: str) -> datetime.datetime:
     """Returns the due date of the parts that are being graded.
 
     Raises:
         UsageError: the course has no due date. The message says that the command-line option `option` needs one.
     """
-    due = course.due_date()
+    due = rules.due_date()
     if due is None:
         raise UsageError(
             f"{option} needs the due date; add a line such as `due = 2030-10-01T23:59:00+02:00` to course.toml"
@@ -76,7 +76,7 @@ def due_of(course: Rules, option: str) -> datetime.datetime:
 
 
 def extension_in(
-    row: SheetRow, parts: Sequence[str], course: Rules, *, is_known: Callable[[float], bool] = lambda until: False
+    row: SheetRow, parts: Sequence[str], rules: Rules, *, is_known: Callable[[float], bool] = lambda until: False
 ) -> tuple[float, float | None]:
     """Parses the row's extension cell, which holds either a number of days or a new deadline for `parts`.
 
@@ -93,7 +93,7 @@ def extension_in(
     if found := re.fullmatch(r"([+-]?[\d.,]+) *(?:days?)?", text or "0", re.IGNORECASE):
         days = _number(found[1], row.where, "days", _MOST_DAYS)
     else:
-        until, dates = _timestamp(text, row.where, course.timezone), {course.due_at(part) for part in parts}
+        until, dates = _timestamp(text, row.where, rules.timezone), {rules.due_at(part) for part in parts}
         if len(dates) > 1 or (due := dates.pop()) is None:
             raise UsageError(
                 f"{row.where}: the extension is a date, but course.toml does not set one due date for "
@@ -112,7 +112,7 @@ def has_no_submission(row: SheetRow) -> bool:
     return is_empty or row.cells.get(canvas.SECONDS_LATE) == ""
 
 
-def remarks(named: Sequence[tuple[str, SheetRow]], course: Rules) -> list[str]:
+def remarks(named: Sequence[tuple[str, SheetRow]], rules: Rules) -> list[str]:
     """Returns warnings about work that is only a draft in Moodle, and about Canvas's own handling of late work.
 
     `named` holds a (student's name, row) pair for each row to check.
@@ -127,10 +127,10 @@ def remarks(named: Sequence[tuple[str, SheetRow]], course: Rules) -> list[str]:
             f"Moodle has the work of {drafts} as a draft; a draft is graded unless the student submitted other work "
             "before"
         )
-    if course.late.percent_per_day and (charged := names(lambda row: row.cells.get(canvas.DEDUCTED))):
+    if rules.late.percent_per_day and (charged := names(lambda row: row.cells.get(canvas.DEDUCTED))):
         text = f"Canvas's own late policy deducts points from {charged}, and so does [late] in course.toml"
         warnings.append(f"{text}; remove [late], or {canvas.LATE_POLICY}")
-    if course.late.percent_per_day and (marked := names(lambda row: row.cells.get(canvas.UNCOUNTED))):
+    if rules.late.percent_per_day and (marked := names(lambda row: row.cells.get(canvas.UNCOUNTED))):
         text = f"Canvas has the status Late for {marked}, but no number of late days, so nothing is deducted"
         warnings.append(
             f"{text}; enter the days beside that status in Canvas, and download the list for --submitted again"
@@ -138,7 +138,7 @@ def remarks(named: Sequence[tuple[str, SheetRow]], course: Rules) -> list[str]:
     return warnings
 
 
-def read_late_lists(path: Path, course: Rules) -> Iterator[LateList]:
+def read_late_lists(path: Path, rules: Rules) -> Iterator[LateList]:
     """Reads the list of who is late from the file at `path`.
 
     Usually yields one list. If the file's encoding is unknown, yields one list for each possible encoding.
@@ -149,21 +149,21 @@ def read_late_lists(path: Path, course: Rules) -> Iterator[LateList]:
     expected = "name,days_late or name,timestamp (a course system's export also works, if it is in English)"
     with moodle.english_only(path):
         for table in canvas.read_submissions(path) or read_tables(path, "--submitted", _header_in(path), expected):
-            yield _late_list(path, moodle.with_true_groups(table), course)
+            yield _late_list(path, moodle.with_true_groups(table), rules)
 
 
-def _late_list(path: Path, table: Table, course: Rules) -> LateList:
+def _late_list(path: Path, table: Table, rules: Rules) -> LateList:
     source = next(column for columns in _SOURCES for column in columns if column in table.columns)
     table.check_once(path, {source, EXTENSION, *WHO, *TEAM})
-    due = due_of(course, f"--submitted {path}") if source in _TIMES else None
+    due = due_of(rules, f"--submitted {path}") if source in _TIMES else None
     lines = []
     near_a_change = []
     for row in table.rows:
-        late = _lateness_in(row, source, due, course)
+        late = _lateness_in(row, source, due, rules)
         if late.is_near_a_change:
             near_a_change.append(name_in(row))
         if name_in(row):
-            extension = extension_in(row, course.parts, course)
+            extension = extension_in(row, rules.parts, rules)
             arrival = Arrival(late.at, late.own_due, None, *extension, moodle.is_draft(row))
             lines.append((row, arrival, late.days if late.at is None else 0.0))
         elif late.days:
@@ -208,24 +208,24 @@ class _Lateness(NamedTuple):
     is_near_a_change: bool = False
 
 
-def _lateness_in(row: SheetRow, source: str, due: datetime.datetime | None, course: Rules) -> _Lateness:
+def _lateness_in(row: SheetRow, source: str, due: datetime.datetime | None, rules: Rules) -> _Lateness:
     """Reads the row's cell in the column `source`. The arguments are as for `_span`."""
     if source in _DAYS:
         text = row.cells.get(source)
         days = _number(text, row.where, "days", _MOST_DAYS) if text else 0.0
         return _Lateness(max(0.0, days))
-    span = _span(row, source, due, course)
+    span = _span(row, source, due, rules)
     if span is None:
         return _Lateness(0.0 if due else days_in(_seconds_late(row, source)))
     own_due, at = span
-    days = days_between(own_due.timestamp(), at, course.timezone)
+    days = days_between(own_due.timestamp(), at, rules.timezone)
     if due:
         late = _Lateness(days, at)
     elif _handed_in_at(row, own_due.tzinfo) is not None:
         late = _Lateness(days, at, own_due.timestamp())
     else:  # the row has no time, so `at` was only computed from the course's due date
         late = _Lateness(days)
-    return late._replace(is_near_a_change=course.timezone is None and depends_on_zone(own_due, at))
+    return late._replace(is_near_a_change=rules.timezone is None and depends_on_zone(own_due, at))
 
 
 def _header_in(path: Path) -> Callable[[Sequence[str]], bool]:
@@ -245,7 +245,7 @@ def _header_in(path: Path) -> Callable[[Sequence[str]], bool]:
 
 
 def _span(
-    row: SheetRow, source: str, due: datetime.datetime | None, course: Rules
+    row: SheetRow, source: str, due: datetime.datetime | None, rules: Rules
 ) -> tuple[datetime.datetime, float] | None:
     """Returns a student's due date and hand-in time (in seconds since 1970), or None if they are unknown.
 
@@ -258,11 +258,11 @@ def _span(
     """
     if due is not None:
         text = row.cells.get(source)
-        return (due, _timestamp(text, row.where, course.timezone)) if text else None
+        return (due, _timestamp(text, row.where, rules.timezone)) if text else None
     seconds = max(0.0, _seconds_late(row, source))
-    due = min(course.due.values(), default=None)
+    due = min(rules.due.values(), default=None)
     zone = datetime.UTC if due is None else due.tzinfo
-    at = _handed_in_at(row, course.timezone or zone)
+    at = _handed_in_at(row, rules.timezone or zone)
     if not seconds and (at is None or due is None):
         return None
     if not seconds and at is not None and due is not None:  # on time after the due date means an extension

@@ -25,12 +25,12 @@ __all__ = ["points_table", "submissions_table"]
 _MOST_NAMES = 8
 
 
-def points_table(course: Rules, scores: Sequence[SubmissionScore]) -> Table:
+def points_table(rules: Rules, scores: Sequence[SubmissionScore]) -> Table:
     """Returns a table with a row for each submission: its points by part, and the pass counts of its failing tests."""
     extras = _optional_columns(scores)
-    table = Table(title=course.name or None)
+    table = Table(title=rules.name or None)
     table.add_column("submission", overflow="fold")
-    for column in (*(f"{part} of {shown(course.points_of(part))}" for part in course.parts), "late", *extras, "points"):
+    for column in (*(f"{part} of {shown(rules.points_of(part))}" for part in rules.parts), "late", *extras, "points"):
         table.add_column(column, justify="right")
     table.add_column("tests that fail", overflow="fold")
     for place, score in enumerate(scores):
@@ -66,12 +66,12 @@ def _failing(score: SubmissionScore) -> str:
     return ", ".join([*names[:_MOST_NAMES], *more])
 
 
-def submissions_table(course: Rules, facts: Facts, points: Points, download: Mapping[str, Taken]) -> Table:
-    """Returns the table for a dry run: each student's files for the parts of `course`, and the late penalty."""
-    table = Table(title=course.name or None)
+def submissions_table(rules: Rules, facts: Facts, points: Points, download: Mapping[str, Taken]) -> Table:
+    """Returns the table for a dry run: each student's files for the parts of `rules`, and the late penalty."""
+    table = Table(title=rules.name or None)
     for column in ("student", "handed in as", "graded files", "late"):
         table.add_column(column, overflow="fold")
-    titles, first = facts.roster.titles(), course.parts[0]
+    titles, first = facts.roster.titles(), rules.parts[0]
     mine = {key: own[first] for key, own in facts.counted().items() if first in own and own[first].name in download}
     for title, key in sorted((titles.get(key, work.original), key) for key, work in mine.items()):
         work = mine[key]
@@ -80,7 +80,7 @@ def submissions_table(course: Rules, facts: Facts, points: Points, download: Map
             late = ""
         else:
             files = Text(some(sorted(own_files(work.files)), _MOST_NAMES))
-            late = _late_in_parts(points.scores[key], course.parts)
+            late = _late_in_parts(points.scores[key], rules.parts)
         table.add_row(Text(plain(title)), Text(plain(download[work.name].handed_in)), files, late)
     return table
 

@@ -58,7 +58,7 @@ def check_place(out: Path) -> None:
 
 def write(
     store: Store,
-    course: Rules,
+    rules: Rules,
     out: Path,
     on_kept: Callable[[Path, Path], object] = lambda file, copy: None,
     *,
@@ -74,11 +74,11 @@ def write(
         UsageError: `out` cannot be written.
     """
     facts = Facts.load(store)
-    points = derive(facts, course, store.outcomes)
+    points = derive(facts, rules, store.outcomes)
     if settle:
         points.scores = {key: score.settled() for key, score in points.scores.items()}
     scores, refusals = list(points.scores.values()), points.refusals
-    of = sum(map(course.points_of, course.parts), Decimal(0))
+    of = sum(map(rules.points_of, rules.parts), Decimal(0))
     refused_parts = {work.name: tuple(own) for own in points.refused.values() for work in own.values()}
     similar = {}
     with contextlib.suppress(UsageError):  # `tester grade` prints why nothing was compared
@@ -86,28 +86,28 @@ def write(
     with ResultsWriter(out, on_kept) as tree:
         for key, score in points.scores.items():
             elsewhere = points.elsewhere.get(key, ())
-            _write_submission(tree, score, store, course.name, refused_parts.get(score.name, ()), elsewhere)
+            _write_submission(tree, score, store, rules.name, refused_parts.get(score.name, ()), elsewhere)
         for refusal in refusals:
             folder = f"submissions/{refusal.name}"
             tree.write(f"{folder}/results.json", as_bytes(refusal_json(refusal, of)))
             tree.write(
-                f"{folder}/{REPORT}", refusal_page(replace(refusal, parts=refused_parts[refusal.name]), course.name)
+                f"{folder}/{REPORT}", refusal_page(replace(refusal, parts=refused_parts[refusal.name]), rules.name)
             )
-        tree.write("class.csv", class_csv(scores, refusals, course.tests))
-        workbook = class_workbook(scores, refusals, course.tests)
+        tree.write("class.csv", class_csv(scores, refusals, rules.tests))
+        workbook = class_workbook(scores, refusals, rules.tests)
         if workbook is not None:
             tree.write("class.xlsx", workbook)
-        tree.write("class.json", as_bytes(class_json(scores, refusals, course.name, course.tests)))
-        missing = missing_students(facts, course.parts)
-        tree.write("index.html", class_page(scores, refusals, course.name, missing, similar))
-        tree.write(_ROSTER, roster_csv(facts, course.parts))
+        tree.write("class.json", as_bytes(class_json(scores, refusals, rules.name, rules.tests)))
+        missing = missing_students(facts, rules.parts)
+        tree.write("index.html", class_page(scores, refusals, rules.name, missing, similar))
+        tree.write(_ROSTER, roster_csv(facts, rules.parts))
     return points
 
 
-def write_roster(facts: Facts, course: Rules, out: Path, on_kept: Callable[[Path, Path], object]) -> None:
+def write_roster(facts: Facts, rules: Rules, out: Path, on_kept: Callable[[Path, Path], object]) -> None:
     """Like `write`, but writes only students.csv and keeps the other files."""
     with ResultsWriter(out, on_kept) as tree:
-        tree.write(_ROSTER, roster_csv(facts, course.parts))
+        tree.write(_ROSTER, roster_csv(facts, rules.parts))
         tree.keep_others()
 
 

@@ -41,7 +41,7 @@ _EFFECTS = (EXTENSION, "points", "adjustment")
 _COLUMNS = frozenset((*WHO, *TEAM, *_PART, *_EFFECTS, *_REASON))
 
 
-def apply_exceptions(facts: Facts, course_file: Path | None, course: Rules) -> list[str]:
+def apply_exceptions(facts: Facts, course_file: Path | None, rules: Rules) -> list[str]:
     """Replaces `facts.exceptions` with the content of the exceptions file beside `course_file`. Returns warnings.
 
     If there is no such file, the stored exceptions stay.
@@ -53,7 +53,7 @@ def apply_exceptions(facts: Facts, course_file: Path | None, course: Rules) -> l
             "still apply"
         )
         return [kept] if facts.exceptions else []
-    facts.exceptions, warnings = read_exceptions(path, course, facts)
+    facts.exceptions, warnings = read_exceptions(path, rules, facts)
     return warnings
 
 
@@ -71,21 +71,21 @@ def exceptions_beside(course: Path | None) -> Path | None:
     return next(iter(found), None)
 
 
-def read_exceptions(path: Path, course: Rules, facts: Facts) -> tuple[Exceptions, list[str]]:
-    """Returns the exceptions for the parts of `course`, and warnings. Rows for other parts are skipped.
+def read_exceptions(path: Path, rules: Rules, facts: Facts) -> tuple[Exceptions, list[str]]:
+    """Returns the exceptions for the parts of `rules`, and warnings. Rows for other parts are skipped.
 
     Raises:
         UsageError: the file cannot be read, a line is invalid, or two lines contradict each other.
     """
-    results = (_read(path, table, course, facts) for table in _tables(path))
+    results = (_read(path, table, rules, facts) for table in _tables(path))
     return min(results, key=lambda result: len(result[1]))  # a wrong encoding gives more warnings about unknown names
 
 
-def extensions_in(path: Path, course: Rules, part: str) -> list[Allowance]:
+def extensions_in(path: Path, rules: Rules, part: str) -> list[Allowance]:
     """Returns the extension in each row for `part`, whomever it names. Raises `UsageError` if one is unreadable."""
     rows = [row for table in _tables(path) for row in table.rows if row.cells.get(EXTENSION)]
     extensions = [
-        extension_in(row, [part], course, is_known=lambda _: True) for row in rows if part in _parts_in(row, course)
+        extension_in(row, [part], rules, is_known=lambda _: True) for row in rows if part in _parts_in(row, rules)
     ]
     return [Allowance(extension=days, until=until) for days, until in extensions]
 
@@ -97,7 +97,7 @@ def _tables(path: Path) -> Iterable[Table]:
     return read_tables(path, "the list", is_header, "name,part,extension,points,adjustment,reason")
 
 
-def _read(path: Path, table: Table, course: Rules, facts: Facts) -> tuple[Exceptions, list[str]]:
+def _read(path: Path, table: Table, rules: Rules, facts: Facts) -> tuple[Exceptions, list[str]]:
     table.check_once(path, _COLUMNS)
     notes = table.ignored(path, _COLUMNS.__contains__)
     names_in = functools.cache(lambda part: _Names(facts, part))
@@ -107,14 +107,14 @@ def _read(path: Path, table: Table, course: Rules, facts: Facts) -> tuple[Except
         (key, part)
         for row in table.rows
         if row.cells.get("points")
-        for part in filter(course.parts.__contains__, _parts_in(row, course))
+        for part in filter(rules.parts.__contains__, _parts_in(row, rules))
         for key in names_in(part).meant_by(row)
     }
     for row in table.rows:
         if not row.first(_EFFECTS):
             notes.append(f"{row.where} has no effect: it has no extension, points or adjustment")
             continue
-        for part in filter(course.parts.__contains__, _parts_in(row, course)):
+        for part in filter(rules.parts.__contains__, _parts_in(row, rules)):
             meant = names_in(part).meant_by(row)
             if not meant:
                 name = name_in(row)
@@ -138,13 +138,13 @@ def _read(path: Path, table: Table, course: Rules, facts: Facts) -> tuple[Except
                             "line gives"
                         )
                 allowed, stored = found.setdefault(key, {}), facts.exceptions.get(key, {}).get(part, Allowance())
-                allowed[part] = _with_line(allowed.get(part, Allowance()), row, part, course, stored)
+                allowed[part] = _with_line(allowed.get(part, Allowance()), row, part, rules, stored)
     return found, notes
 
 
-def _parts_in(row: SheetRow, course: Rules) -> list[str]:
+def _parts_in(row: SheetRow, rules: Rules) -> list[str]:
     parts = re.findall(r"[^\s,;]+", row.first(_PART).upper())
-    if not parts or not set(parts) <= {*PARTS, *course.parts}:
+    if not parts or not set(parts) <= {*PARTS, *rules.parts}:
         raise UsageError(
             f"{row.where}: the part is {plain(row.first(_PART))!r}, expected one or more of {', '.join(PARTS)}"
         )
@@ -216,16 +216,16 @@ class _Names:
         return keys["before a dash", alike(name)] or copies or (alone if len(alone) == 1 else keys["row", alike(name)])
 
 
-def _with_line(before: Allowance, row: SheetRow, part: str, course: Rules, stored: Allowance) -> Allowance:
+def _with_line(before: Allowance, row: SheetRow, part: str, rules: Rules, stored: Allowance) -> Allowance:
     """Adds what `row` grants to the allowance `before` from earlier rows. `stored` is from the previous command."""
-    extension, until = extension_in(row, [part], course, is_known=lambda at: at == stored.until or stored.extension > 0)
+    extension, until = extension_in(row, [part], rules, is_known=lambda at: at == stored.until or stored.extension > 0)
     points = _points(row, "points")
     adjustment = _points(row, "adjustment")
     reasons = before.reasons
     if points is not None or adjustment is not None:
         reasons = (*reasons, _reason_in(row))
     if points is not None:
-        _check_range(row, points, part, course)
+        _check_range(row, points, part, rules)
     _check_granted_once(row, part, before, Allowance(extension=extension, until=until, points=points))
     return Allowance(
         extension=extension or before.extension,
@@ -246,11 +246,11 @@ def _reason_in(row: SheetRow) -> str:
     return reason
 
 
-def _check_range(row: SheetRow, points: Decimal, part: str, course: Rules) -> None:
-    if not 0 <= points <= course.points_of(part):
+def _check_range(row: SheetRow, points: Decimal, part: str, rules: Rules) -> None:
+    if not 0 <= points <= rules.points_of(part):
         raise UsageError(
             f"{row.where}: the column `points` contains {shown(points)}, expected 0 to "
-            f"{shown(course.points_of(part))} (the maximum for {part}); to add or deduct points, use the column "
+            f"{shown(rules.points_of(part))} (the maximum for {part}); to add or deduct points, use the column "
             "`adjustment`"
         )
 

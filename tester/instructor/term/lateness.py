@@ -55,28 +55,28 @@ def is_reopened(times: Times, key: str) -> bool:
     return key in times and times[key] is None
 
 
-def by_commit(course: Rules, download: Mapping[str, Taken], warnings: list[str]) -> Times:
+def by_commit(rules: Rules, download: Mapping[str, Taken], warnings: list[str]) -> Times:
     """Returns the time of the last commit to each submission's graded files, and appends warnings to `warnings`.
 
     Raises:
         UsageError: there is no due date.
     """
-    due = due_of(course, "--late-by-commit")
+    due = due_of(rules, "--late-by-commit")
     is_anybody_late = any((taken.committed_at or 0) > due.timestamp() for taken in download.values())
-    warnings += future_due_date(course, is_anybody_late=is_anybody_late)
+    warnings += future_due_date(rules, is_anybody_late=is_anybody_late)
     near_a_change = []
     for taken in download.values():
         if taken.committed_at is None and isinstance(taken.result, Submission):
             warnings.append(
                 f"{plain(taken.original)} is not a git repository and has no commit date, so it counts as on time"
             )
-        if course.timezone is None and depends_on_zone(due, taken.committed_at or 0):
+        if rules.timezone is None and depends_on_zone(due, taken.committed_at or 0):
             near_a_change.append(plain(taken.original))
-    warnings += without_zone(course, near_a_change)
+    warnings += without_zone(rules, near_a_change)
     return {key: HandInTime(Arrival(taken.committed_at)) for key, taken in download.items()}
 
 
-def by_system(course: Rules, submissions: Sequence[Taken]) -> list[str]:
+def by_system(rules: Rules, submissions: Sequence[Taken]) -> list[str]:
     """Checks `submissions`, whose days late are unknown, for a course system's late mark, such as Canvas's `_LATE_`.
 
     Returns a warning that names the marked submissions, or [] if there are none.
@@ -87,7 +87,7 @@ def by_system(course: Rules, submissions: Sequence[Taken]) -> list[str]:
     late = [plain(taken.original) for taken in submissions if any(owner.is_late for owner in taken.owners)]
     if not late:
         return []
-    if course.late.percent_per_day:
+    if rules.late.percent_per_day:
         raise UsageError(
             f"submitted late: {some(late)}; the course deducts points for each day, but the names of the files do not "
             "say how many days; give the days with --submitted FILE, a list with the columns name,days_late and lines "
@@ -96,9 +96,9 @@ def by_system(course: Rules, submissions: Sequence[Taken]) -> list[str]:
     return [f"submitted late: {some(late)}; the course deducts nothing for late work"]
 
 
-def counted_from_earlier(course: Rules, work: Sequence[Submission | Refusal]) -> list[str]:
+def counted_from_earlier(rules: Rules, work: Sequence[Submission | Refusal]) -> list[str]:
     """Returns a warning if the course system counts lateness from a due date before the one in course.toml."""
-    due = course.due_at(course.parts[0])
+    due = rules.due_at(rules.parts[0])
     if not due:
         return []
     names = []
@@ -116,12 +116,12 @@ def counted_from_earlier(course: Rules, work: Sequence[Submission | Refusal]) ->
     ]
 
 
-def without_zone(course: Rules, names: Sequence[str]) -> list[str]:
+def without_zone(rules: Rules, names: Sequence[str]) -> list[str]:
     """Returns a warning that the days late of the students in `names` may be wrong, as the course has no time zone.
 
     Returns [] if `names` is empty, or if the course deducts no points for lateness.
     """
-    if not names or not course.late.percent_per_day:
+    if not names or not rules.late.percent_per_day:
         return []
     return [
         f"the late days of {some(names)} depend on summer time, but were counted as 24 hours each: name the course's "
@@ -129,10 +129,10 @@ def without_zone(course: Rules, names: Sequence[str]) -> list[str]:
     ]
 
 
-def future_due_date(course: Rules, *, is_anybody_late: bool) -> list[str]:
+def future_due_date(rules: Rules, *, is_anybody_late: bool) -> list[str]:
     """Returns a warning if the due date is in the future. Such a date was probably copied from the example course."""
-    due = course.due_date()
+    due = rules.due_date()
     if due is None or due.timestamp() <= time.time():
         return []
     effect = "but some work is dated even later, and counts as late" if is_anybody_late else "so everybody is on time"
-    return [f"part {', '.join(course.parts)} is not due until {due}, {effect}; check `due` in course.toml"]
+    return [f"part {', '.join(rules.parts)} is not due until {due}, {effect}; check `due` in course.toml"]

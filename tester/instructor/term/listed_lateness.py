@@ -46,7 +46,7 @@ _MOST_HINTS = 10
 def by_file(
     path: Path,
     late_list: LateList,
-    course: Rules,
+    rules: Rules,
     matcher: Matcher,
     download: Mapping[str, Taken],
     *,
@@ -61,11 +61,11 @@ def by_file(
         UsageError: rows contradict each other, or a student who is late cannot be found, unless the list
             `may_name_others`.
     """
-    facts, part = matcher.facts, course.parts[0]
+    facts, part = matcher.facts, rules.parts[0]
     team_of = facts.roster.teams_in(part)
     students = matcher.record([identity_in(row) for row, *_ in late_list.lines], enrols=False, among=download)
     authors = _Authors(facts, part, team_of, download)
-    listed = _ListedTimes(path, late_list, course, matcher, download)
+    listed = _ListedTimes(path, late_list, rules, matcher, download)
     for (row, arrival, days), student in zip(late_list.lines, students, strict=True):
         student_key = student.key if student else ""
         author = authors.of_row(row, student_key)
@@ -152,11 +152,11 @@ class _ListedTimes:
     """Collects the hand-in times from the rows of one list, and everything about those rows that deserves a warning."""
 
     def __init__(
-        self, path: Path, late_list: LateList, course: Rules, matcher: Matcher, download: Mapping[str, Taken]
+        self, path: Path, late_list: LateList, rules: Rules, matcher: Matcher, download: Mapping[str, Taken]
     ) -> None:
         self._path = path
         self._list = late_list
-        self._course = course
+        self._course = rules
         self._download = download
         self._facts = matcher.facts
         self._notes = matcher.notes

@@ -111,11 +111,11 @@ def _add_roster(store: Store) -> None:
         facts.save(store)
 
 
-def _build_roster(facts: Facts, ids: dict[str, list[str]], course: Rules) -> None:
+def _build_roster(facts: Facts, ids: dict[str, list[str]], rules: Rules) -> None:
     """Makes a student of each key under which work is stored, so that nobody's points change."""
     holders = Counter((part, work.handed_in) for works in facts.work.values() for part, work in works.items())
     teams: dict[tuple[str, str], Team] = {}
-    facts.dates = {part: [due.timestamp()] for part, due in course.due.items()}
+    facts.dates = {part: [due.timestamp()] for part, due in rules.due.items()}
     for key in [key for key in facts.work if SECOND not in key]:
         for part, work in facts.work[key].items():
             name, file = work.original or key, work.handed_in
@@ -124,7 +124,7 @@ def _build_roster(facts: Facts, ids: dict[str, list[str]], course: Rules) -> Non
                 name, file = owner_of(name).student, name
                 facts.work[key][part] = work = replace(work, original=name, handed_in=file)
             if isinstance(work, Submission):
-                facts.work[key][part] = replace(work, arrival=Arrival(due_then=course.due_at(part)))
+                facts.work[key][part] = replace(work, arrival=Arrival(due_then=rules.due_at(part)))
             owner = owner_of(file)
             if file and holders[part, file] > 1 and owner.system != "Gradescope":  # a copy for each member
                 teams.setdefault((part, file), Team(owner.student, is_shared=True)).members.append(key)

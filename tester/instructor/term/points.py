@@ -50,7 +50,7 @@ class Points:
 
 
 @collection_paused()
-def derive(facts: Facts, course: Rules, outcomes: Outcomes) -> Points:
+def derive(facts: Facts, rules: Rules, outcomes: Outcomes) -> Points:
     """Computes every student's points. It has no side effects, and takes time linear in the number of students."""
     counted = facts.counted()
     titles = facts.roster.titles()
@@ -59,7 +59,7 @@ def derive(facts: Facts, course: Rules, outcomes: Outcomes) -> Points:
         works = counted.get(key, {})
         student = facts.roster.students.get(key)  # None for the key of an extra submission
         title = titles.get(key) or next(iter(works.values())).original
-        row = _Row(course, folder, title, works, facts.exceptions.get(key, {}), found.elsewhere.get(key, {}))
+        row = _Row(rules, folder, title, works, facts.exceptions.get(key, {}), found.elsewhere.get(key, {}))
         if row.refused:
             found.refused[key] = row.refused
         if row.has_points:
@@ -94,21 +94,21 @@ class _Row:
 
     def __init__(
         self,
-        course: Rules,
+        rules: Rules,
         folder: str,
         title: str,
         works: Mapping[str, Work],
         exceptions: Mapping[str, Allowance],
         elsewhere: Mapping[str, str],
     ) -> None:
-        self._course = course
+        self._course = rules
         self._exceptions = exceptions
         self._elsewhere = elsewhere
         original = "" if title == folder else title
         self._nothing = Submission(folder, "", {}, original=original)
         """Stands in for the submission of a part that has none."""
         self._work = {
-            part: replace(works[part], name=folder, original=original) for part in course.parts if part in works
+            part: replace(works[part], name=folder, original=original) for part in rules.parts if part in works
         }
         self.refused = {
             part: work for part, work in self._work.items() if isinstance(work, Refusal) and not self._is_set(part)

@@ -55,20 +55,20 @@ _MOST_NAMES = 8
 
 
 def read_class(
-    err: Console, facts: Facts, request: ClassInput, course: Rules, term: Rules, outcomes: Outcomes
+    err: Console, facts: Facts, request: ClassInput, rules: Rules, term: Rules, outcomes: Outcomes
 ) -> dict[str, Taken]:
     """Adds the command's submissions and lists to `facts`, and prints warnings to `err`.
 
     Returns the submissions by their author's roster key.
 
     Args:
-        course: the rules of the parts that are being graded now.
+        rules: the rules of the parts that are being graded now.
         term: the rules of those parts and of all parts that were graded before.
 
     Raises:
         UsageError: a submission does not exist, or a list is invalid, ambiguous or in conflict with the roster.
     """
-    taken = _take_submissions(facts, request, course, term, outcomes)
+    taken = _take_submissions(facts, request, rules, term, outcomes)
     if ignored := passed_over(request.submissions):
         warn(
             err,
@@ -76,8 +76,8 @@ def read_class(
             "hidden ones and the results folder of `tester grade`",
         )
     if request.is_late_list_optional:
-        request = _without_unusable_list(err, facts, taken, request, course, outcomes)
-    download, warnings = record_download(facts, taken, request, course, outcomes)
+        request = _without_unusable_list(err, facts, taken, request, rules, outcomes)
+    download, warnings = record_download(facts, taken, request, rules, outcomes)
     warnings += apply_exceptions(facts, request.course.path, term)
     titles = facts.roster.titles()
     results = {key: item.result for key, item in download.items() if isinstance(item.result, Submission)}
@@ -87,38 +87,38 @@ def read_class(
 
 
 def _without_unusable_list(
-    err: Console, facts: Facts, taken: Sequence[Taken], request: ClassInput, course: Rules, outcomes: Outcomes
+    err: Console, facts: Facts, taken: Sequence[Taken], request: ClassInput, rules: Rules, outcomes: Outcomes
 ) -> ClassInput:
     """Returns `request`, but without its list of late work if that list would stop the command."""
     try:
-        record_download(copy.deepcopy(facts), taken, request, course, outcomes)
+        record_download(copy.deepcopy(facts), taken, request, rules, outcomes)
     except UsageError as error:
         without_list = replace(request, submitted=None)
-        record_download(copy.deepcopy(facts), taken, without_list, course, outcomes)  # raises if the cause is another
+        record_download(copy.deepcopy(facts), taken, without_list, rules, outcomes)  # raises if the cause is another
         warn(err, f"{request.submitted} is ignored, so it makes nobody late: {error}")
         return without_list
     return request
 
 
-def _take_submissions(facts: Facts, request: ClassInput, course: Rules, term: Rules, outcomes: Outcomes) -> list[Taken]:
+def _take_submissions(facts: Facts, request: ClassInput, rules: Rules, term: Rules, outcomes: Outcomes) -> list[Taken]:
     """Reads the submissions. With `--at-deadline`, a repository is read as it was at its author's deadline."""
-    grace = course.late.grace_hours * 3600
-    due = due_of(course, "--at-deadline").timestamp() if request.at_deadline else None
-    taken = take_all(request.submissions, parts=course.parts, until=lambda name: due and due + grace)
+    grace = rules.late.grace_hours * 3600
+    due = due_of(rules, "--at-deadline").timestamp() if request.at_deadline else None
+    taken = take_all(request.submissions, parts=rules.parts, until=lambda name: due and due + grace)
     if due is None:
         return taken
     # An extension moves the deadline, but whose repository has one is known only after the download has been matched.
     trial = copy.deepcopy(facts)
-    download, _ = record_download(trial, taken, request, course, outcomes)
+    download, _ = record_download(trial, taken, request, rules, outcomes)
     apply_exceptions(trial, request.course.path, term)
-    later = _later_deadlines(due, course, trial, download)
+    later = _later_deadlines(due, rules, trial, download)
     if not later:
         return taken
-    return take_all(request.submissions, parts=course.parts, until=lambda name: later.get(name, due) + grace)
+    return take_all(request.submissions, parts=rules.parts, until=lambda name: later.get(name, due) + grace)
 
 
 def record_download(
-    facts: Facts, taken: Sequence[Taken], request: ClassInput, course: Rules, outcomes: Outcomes
+    facts: Facts, taken: Sequence[Taken], request: ClassInput, rules: Rules, outcomes: Outcomes
 ) -> tuple[dict[str, Taken], list[str]]:
     """Records the author and the hand-in time of each submission in `facts`.
 
@@ -126,49 +126,49 @@ def record_download(
     """
 
     def earns_nothing(work: Submission, part: str) -> bool:
-        stored = score(work, outcomes(work.digest), course, [part])
+        stored = score(work, outcomes(work.digest), rules, [part])
         return stored.is_final and not stored.earned
 
     # Who is in the class, and who has handed in what?
     warnings: list[str] = []
     names_file = NamesFile() if request.names_file is None else read_names(request.names_file, warnings.append)
-    matcher = Matcher(facts, course.parts, names_file.names)
+    matcher = Matcher(facts, rules.parts, names_file.names)
     matcher.notes = warnings  # one list, so that the warnings stay in the order in which they arise
     apply_names(matcher)
     matcher.record(names_file.roster, enrols=True)
-    late_list = None if request.submitted is None else _late_list(request.submitted, course, matcher, taken)
+    late_list = None if request.submitted is None else _late_list(request.submitted, rules, matcher, taken)
     staff = [*names_file.staff, *_record_lists(matcher, request, _exported_rows(late_list))]
     graded_before = {*facts.counted()}
     download = by_author(matcher, _without_staff(matcher, taken, [*map(identity_in, staff)]))
     matcher.add_ids(names_file.ids)
 
     # Which work counts, and when was it handed in?
-    repairs = Repairs(facts, course.parts, earns_nothing, is_single=len(request.submissions) == 1)
+    repairs = Repairs(facts, rules.parts, earns_nothing, is_single=len(request.submissions) == 1)
     warnings += repairs.keep(download)
     if request.submitted is not None and late_list is not None:
         is_optional = request.is_late_list_optional
-        times = by_file(request.submitted, late_list, course, matcher, download, may_name_others=is_optional)
-        warnings += keep_over_drafts(facts, course.parts, download, times)
+        times = by_file(request.submitted, late_list, rules, matcher, download, may_name_others=is_optional)
+        warnings += keep_over_drafts(facts, rules.parts, download, times)
     elif request.late_by_commit or request.at_deadline:
-        times = lateness.by_commit(course, download, warnings)
+        times = lateness.by_commit(rules, download, warnings)
     else:
         times = dict.fromkeys(download, lateness.ON_TIME)
-        warnings += _about_missing_times(course, taken)
-    warnings += record_work(facts, download, times, request, course, repairs)
+        warnings += _about_missing_times(rules, taken)
+    warnings += record_work(facts, download, times, request, rules, repairs)
 
     # Does the result suggest a mistake in the input?
-    warnings += lateness.counted_from_earlier(course, [facts.work[key][course.parts[0]] for key in download])
+    warnings += lateness.counted_from_earlier(rules, [facts.work[key][rules.parts[0]] for key in download])
     if request.teams is not None:
-        _check_teams_have_work(request.teams, facts, course.parts)
-    warnings += _about_unused_names(request.names_file, names_file, facts, course.parts)
-    warnings += _about_new_students(facts, course.parts, download, graded_before)
+        _check_teams_have_work(request.teams, facts, rules.parts)
+    warnings += _about_unused_names(request.names_file, names_file, facts, rules.parts)
+    warnings += _about_new_students(facts, rules.parts, download, graded_before)
     return download, warnings
 
 
 # ------------------------------------------------------------------ the lists
 
 
-def _late_list(path: Path, course: Rules, matcher: Matcher, taken: Sequence[Taken]) -> LateList:
+def _late_list(path: Path, rules: Rules, matcher: Matcher, taken: Sequence[Taken]) -> LateList:
     """Reads the list of late students.
 
     If the file's encoding is unknown, picks the encoding in which the most names match a known student or a submission.
@@ -179,7 +179,7 @@ def _late_list(path: Path, course: Rules, matcher: Matcher, taken: Sequence[Take
         identities = (identity_in(row) for row, *_ in late_list.lines)
         return sum(matcher.knows(who) or not files.isdisjoint(who.sought) for who in identities)
 
-    return max(read_late_lists(path, course), key=known_names)
+    return max(read_late_lists(path, rules), key=known_names)
 
 
 def _exported_rows(late_list: LateList | None) -> list[SheetRow]:
@@ -264,14 +264,14 @@ def _teams_of(facts: Facts, parts: Sequence[str]) -> list[Team]:
 # ------------------------------------------------------------------ signs of a mistake in the input
 
 
-def _about_missing_times(course: Rules, taken: Sequence[Taken]) -> list[str]:
+def _about_missing_times(rules: Rules, taken: Sequence[Taken]) -> list[str]:
     """Returns the warnings for a command that is given no hand-in times, so that all work counts as on time."""
-    warnings = lateness.by_system(course, taken)
+    warnings = lateness.by_system(rules, taken)
     # Canvas marks late work in the names of the files, so `by_system` would have noticed any.
-    if course.late.percent_per_day and not any(owner_of(work.handed_in).system == "Canvas" for work in taken):
+    if rules.late.percent_per_day and not any(owner_of(work.handed_in).system == "Canvas" for work in taken):
         warnings.append(
             "the penalty under [late] in course.toml is not applied: without --submitted or --late-by-commit "
-            f"everybody counts as on time; the default for --submitted is {course.parts[0]}/late.csv, .xlsx or .json"
+            f"everybody counts as on time; the default for --submitted is {rules.parts[0]}/late.csv, .xlsx or .json"
         )
     return warnings
 
@@ -314,17 +314,17 @@ def _about_new_students(
 # ------------------------------------------------------------------ extended deadlines
 
 
-def _later_deadlines(due: float, course: Rules, facts: Facts, download: Mapping[str, Taken]) -> dict[str, float]:
+def _later_deadlines(due: float, rules: Rules, facts: Facts, download: Mapping[str, Taken]) -> dict[str, float]:
     """Maps a repository's folder name to its extended deadline, in seconds since 1970.
 
     A student's repository is included only if the student has an extension in every part that is being graded. A team's
     repository gets the latest deadline of any member.
     """
     found: dict[str, float] = {}
-    teams = facts.roster.teams_in(course.parts[0])
+    teams = facts.roster.teams_in(rules.parts[0])
     for key, by_part in facts.exceptions.items():
-        allowed = (by_part.get(part, Allowance()) for part in course.parts)
-        deadline = min(grant.until or time_after(due, grant.extension, course.timezone) for grant in allowed)
+        allowed = (by_part.get(part, Allowance()) for part in rules.parts)
+        deadline = min(grant.until or time_after(due, grant.extension, rules.timezone) for grant in allowed)
         taken = download.get(key)
         if taken is None and key in teams:
             taken = download.get(teams[key].author)

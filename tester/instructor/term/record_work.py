@@ -62,7 +62,7 @@ def _has_same_files(stored: Work | None, new: Work) -> bool:
 
 
 def record_work(
-    facts: Facts, download: Mapping[str, Taken], times: Times, request: ClassInput, course: Rules, repairs: Repairs
+    facts: Facts, download: Mapping[str, Taken], times: Times, request: ClassInput, rules: Rules, repairs: Repairs
 ) -> list[str]:
     """Stores the submissions of `download` in `facts`.
 
@@ -70,10 +70,10 @@ def record_work(
     """
     before = facts.counted()
     titles = facts.roster.titles()
-    _drop_work(facts, _obsolete_keys(facts, download, times, only=request.only), course.parts)
-    for part in course.parts:
+    _drop_work(facts, _obsolete_keys(facts, download, times, only=request.only), rules.parts)
+    for part in rules.parts:
         _drop_superseded_by_teams(facts, download, part)
-        due = course.due_at(part)
+        due = rules.due_at(part)
         due_dates = facts.dates.setdefault(part, [])
         if due is not None and due not in due_dates:
             due_dates.append(due)
@@ -82,7 +82,7 @@ def record_work(
             facts.put(key, repairs.record(key, part, taken, work, is_timed=request.is_timed), [part])
             facts.contested.pop((key, part), None)  # the new submission settles which of two earlier ones counts
     facts.check_uncontested()
-    return _replacements(before, facts.counted(), titles, course, is_dry_run=request.dry_run)
+    return _replacements(before, facts.counted(), titles, rules, is_dry_run=request.dry_run)
 
 
 def _obsolete_keys(facts: Facts, download: Mapping[str, Taken], times: Times, *, only: bool) -> list[str]:
@@ -161,7 +161,7 @@ def _replacements(
     before: Mapping[str, Mapping[str, Work]],
     after: Mapping[str, Mapping[str, Work]],
     titles: Mapping[str, str],
-    course: Rules,
+    rules: Rules,
     *,
     is_dry_run: bool,
 ) -> list[str]:
@@ -172,16 +172,16 @@ def _replacements(
     verb = "would replace" if is_dry_run else "replaces"
     parts_by_change: dict[tuple[str, str], list[str]] = {}
     for key, works in after.items():
-        for part in works.keys() & before.get(key, {}).keys() & {*course.parts}:
-            new = _version(works[part], course)
-            old = _version(before[key][part], course)
+        for part in works.keys() & before.get(key, {}).keys() & {*rules.parts}:
+            new = _version(works[part], rules)
+            old = _version(before[key][part], rules)
             if new != old and isinstance(before[key][part], Submission):
                 parts_by_change.setdefault((plain(titles[key]), f"{new} {verb} {old}"), []).append(part)
     return [f"{name}, {', '.join(sorted(parts))}: {change}" for (name, change), parts in parts_by_change.items()]
 
 
-def _version(work: Work, course: Rules) -> str:
+def _version(work: Work, rules: Rules) -> str:
     if isinstance(work, Refusal):
         return "a refused submission"
-    days = work.arrival.days_late(work.days_late, course.due_at(work.parts[0]), course.timezone)
+    days = work.arrival.days_late(work.days_late, rules.due_at(work.parts[0]), rules.timezone)
     return f"submission {work.digest[:8]} ({shown_days(days)} late)"

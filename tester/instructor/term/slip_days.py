@@ -19,17 +19,17 @@ from tester.instructor.term.roster import Student
 __all__ = ["overspent"]
 
 
-def overspent(facts: Facts, course: Rules, points: Points) -> dict[tuple[str, str], str]:
+def overspent(facts: Facts, rules: Rules, points: Points) -> dict[tuple[str, str], str]:
     """Maps (roster key, part) to a message, for each result whose slip days its student may have spent already."""
-    if not course.slip_days:
+    if not rules.slip_days:
         return {}
-    parts = sorted(course.parts, key=lambda part: (course.due_at(part) or math.inf, part))
-    used = _used(points, course)
+    parts = sorted(rules.parts, key=lambda part: (rules.due_at(part) or math.inf, part))
+    used = _used(points, rules)
     people = [who for who in facts.roster.students.values() if not who.is_team]
     spendings = [_Spending(part, people, _groups(facts, points, part), used) for part in parts]
     found: dict[tuple[str, str], str] = {}
     for student in people:
-        found.update(_overspent_by(student, spendings, course.slip_days))
+        found.update(_overspent_by(student, spendings, rules.slip_days))
     return found
 
 
@@ -79,13 +79,13 @@ _HIDDEN = (
 )
 
 
-def _used(points: Points, course: Rules) -> dict[tuple[str, str], int]:
+def _used(points: Points, rules: Rules) -> dict[tuple[str, str], int]:
     """Maps (roster key, part) to the slip days that the part has cost. Parts that share their days count them once."""
     used = {}
     for key, score in points.scores.items():
         paid: dict[object, int] = {}
         for part in (part for part in score.parts if part.submission.digest):
-            together = part.submission.digest, course.due.get(part.part), part.submission.days_late
+            together = part.submission.digest, rules.due.get(part.part), part.submission.days_late
             used[key, part.part] = max(0, part.allowed.slip_days - paid.get(together, 0))
             paid[together] = paid.get(together, 0) + used[key, part.part]
     return used
