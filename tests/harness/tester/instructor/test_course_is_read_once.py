@@ -7,6 +7,8 @@ import subprocess
 import sys
 from pathlib import Path
 
+import pytest
+
 from tests.harness.conftest import ROOT
 
 COUNTING_TESTER = """
@@ -38,6 +40,7 @@ def openings(folder: Path, line: str) -> int:
     return done.stdout.count("OPENED")
 
 
+@pytest.mark.slow
 def test_each_command_of_a_semester_opens_the_course_file_once(tmp_path):
     folder = shutil.copytree(ROOT / "docs" / "examples" / "own_part", tmp_path / "course")
     rules = (folder / "course.toml").read_text()
