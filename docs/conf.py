@@ -30,9 +30,9 @@ sys.path.insert(0, str(DOCS.parent))
 import navigation  # noqa: E402  (found by the lines above)
 import timelines  # noqa: E402
 
+from tester.instructor.release.front_files import filled  # noqa: E402
 from tester.instructor.release.page_checks import leaks_in_pages  # noqa: E402
 from tester.instructor.release.release_rules import load_manifest  # noqa: E402
-from tester.instructor.release.students_tree import front_page  # noqa: E402
 
 # The trees of all pages live until the end. By default, searching them for garbage takes a sixth of the time.
 gc.set_threshold(200_000)
@@ -108,7 +108,7 @@ def on_source(app: Any, docname: str, source: list[str]) -> None:
     text = source[0]
     frame = functools.partial(_frame, Path(app.outdir) / "timelines")
     if app.tags.has("students") and docname == "index":
-        text = front_page(load_manifest(DOCS.parent)).replace("](docs/", "](") + "\n<!-- print -->\n"
+        text = filled(load_manifest(DOCS.parent), "README.md").replace("](docs/", "](") + "\n<!-- print -->\n"
     if docname == "gallery/README":
         pages = "\n".join(re.findall(r"^\| \d+ \| \[[^\]]+\]\(([\w-]+)\.md\)", text, re.MULTILINE))
         text += f"\n```{{toctree}}\n:hidden:\n\n{pages}\n```\n"

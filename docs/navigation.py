@@ -53,7 +53,7 @@ def branches(pages: Collection[str], students_pages: Collection[str]) -> dict[st
     placed = {name for branch in branch_by_page.values() for name in branch.below}
     entries = []
     for entry in students_menu({*students_pages} - placed):
-        # Sphinx needs a file for each page, so the group "The key/value store" has menu/the-key-value-store.rst.
+        # Sphinx needs a file for each page, so the group "The parts" has menu/the-parts.rst.
         page = entry.page or "menu/" + re.sub(r"\W+", "-", entry.title.lower())
         branch_by_page[page] = Branch(entry.below, entry.title)
         entries.append(page)

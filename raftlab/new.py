@@ -1,6 +1,6 @@
 """`python -m raftlab.new DIR`, or `make lab`: creates a lab without the solution, in its own virtual environment.
 
-    DIR/.venv with the dependencies --> tester new DIR --> the students' wheel is installed in DIR/.venv
+    DIR/.venv with the dependencies --> tester new DIR --> the lab's wheel is installed in DIR/.venv
 
 If DIR is a lab already, it is updated. This module needs only the standard library of Python 3.9, so it runs in a
 fresh clone.
@@ -17,7 +17,10 @@ from raftlab.find_python import SetUpError
 from raftlab.install import add_python_option, exit_at_errors
 from raftlab.labs import INSTALLED, WHEELS, is_lab, newest_wheel
 
-__all__ = ["ENVIRONMENT", "is_free", "main"]
+__all__ = ["BESIDE_A_LAB", "main"]
+
+BESIDE_A_LAB = (ENVIRONMENT, ".git", ".DS_Store", ".raftlab")
+"""The names that may exist in a folder before a lab is written into it."""
 
 _DEPENDENCIES = """
 import sys, tomllib
@@ -27,9 +30,9 @@ with open(sys.argv[1], "rb") as file:
 """Prints the dependencies in a pyproject.toml. The running Python may be too old to have tomllib."""
 
 
-def is_free(folder: Path) -> bool:
-    """Whether a new lab may be written into `folder`: it is missing, or has only `.venv`, `.git` or `.DS_Store`."""
-    return not folder.exists() or (folder.is_dir() and {*os.listdir(folder)} <= {ENVIRONMENT, ".git", ".DS_Store"})
+def _is_free(folder: Path) -> bool:
+    """Whether a new lab may be written into `folder`: it is missing, or has only what is in `BESIDE_A_LAB`."""
+    return not folder.exists() or (folder.is_dir() and {*os.listdir(folder)} <= {*BESIDE_A_LAB})
 
 
 def main() -> None:
@@ -54,7 +57,7 @@ def main() -> None:
     with exit_at_errors():
         if folder.is_relative_to(INSTALLED):
             raise SetUpError(f"{named} is inside raftlab's own folder; name a folder outside it, such as ../lab")
-        if not (is_lab(folder) or is_free(folder)):
+        if not (is_lab(folder) or _is_free(folder)):
             raise SetUpError(f"{named} is neither empty nor a lab; name a folder that is empty or does not exist yet")
         environment.set_up(lambda: printed.append(_write_lab(named, environment)))
     print(printed[0], end="")
@@ -70,8 +73,8 @@ def _write_lab(named: Path, environment: Environment) -> str:
     # Only the `tester` process gets the project on its path. Otherwise pip would consider the project installed.
     tester = f"import sys; sys.path.insert(0, {str(INSTALLED)!r}); from tester.cli import main; main()"
     printed = run(python, "-I", "-X", "utf8", "-c", tester, "update" if is_lab(folder) else "new", "--", named)
-    wheel = newest_wheel(map(str, (folder / WHEELS).glob("*.whl")))  # a whole tree has none, and installs itself
-    environment.pip_install("--no-deps", *([wheel] if wheel else ["-e", "."]))
+    wheel = newest_wheel(map(str, (folder / WHEELS).glob("*.whl")))
+    environment.pip_install("--no-deps", wheel)
     return printed
 
 

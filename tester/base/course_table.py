@@ -126,10 +126,15 @@ class CourseTable:
             raise self.wrong(key, f"is {value!r}, not true or false")
         return value
 
+    def texts(self, key: str, what: str) -> tuple[str, ...]:
+        """Reads a list of texts. `what` completes the advice "write a list of …"."""
+        texts = self.value(key, [])
+        if not isinstance(texts, list) or not all(isinstance(text, str) for text in texts):
+            raise self.wrong(key, f"is {texts!r}; write a list of {what}")
+        return tuple(texts)
+
     def files(self, key: str) -> tuple[str, ...]:
-        paths = self.value(key, [])
-        if not isinstance(paths, list) or not all(isinstance(path, str) for path in paths):
-            raise self.wrong(key, f'is {paths!r}; write a list of files, such as ["docs/handouts/2a-answers.md"]')
+        paths = self.texts(key, 'files, such as ["docs/handouts/2a-answers.md"]')
         return tuple(Path(path).as_posix() for path in paths)
 
     def whole(self, key: str, default: int, least: int, most: int) -> int:
@@ -191,6 +196,17 @@ class CourseTable:
                 "or correct the offset",
             )
         return value
+
+    def beginning(self, key: str, zone: zoneinfo.ZoneInfo | None) -> datetime.datetime | None:
+        """Like `date`, but also reads a day without a time, which begins at midnight in `zone`."""
+        value = self.value(key)
+        if value is None or isinstance(value, datetime.datetime):
+            return self.date(key, zone)
+        if not isinstance(value, datetime.date):
+            raise self.wrong(key, f"is {value!r}, not a date; write it without quotes, such as {key} = 2026-09-07")
+        if zone is None:
+            raise self.wrong(key, 'needs a time zone; add a line such as timezone = "Europe/Berlin" at the top')
+        return datetime.datetime.combine(value, datetime.time(), zone)
 
     def table(self, key: str) -> CourseTable:
         value = self.value(key, {})

@@ -1,8 +1,8 @@
 """Locates the lab's material: graded tests, handouts, mutants, and whatever else students are given.
 
-a checkout, or a student's tree    tests/labs, docs/handouts, tests/mutants, pyproject.toml, … beside raft/
+a checkout, or a lab               tests/labs, docs/handouts, tests/mutants, pyproject.toml, … beside raft/
 an installed package               the same paths below tester/material/, where pyproject.toml puts them
-the students' package              also below tester/material/, with the rest of their tree except the lab's code
+the wheel in a lab                 has only the harness, and runs on the material of the lab
 the simulator's package            has no tests, handouts or reference: it is for projects with servers of their own
 """
 
@@ -38,7 +38,7 @@ SKELETON = "tester/course/skeleton.json"
 """The JSON file with the skeleton's sources by path. It exists only in students' labs and Gradescope autograders."""
 
 HARNESS_ROOT = Path(__file__).resolve().parents[2]
-"""The folder that holds the `tester` package that is running. A lab may have its own copy of that package."""
+"""The folder that holds the `tester` package that is running."""
 
 _INSTALLED = Path(__file__).resolve().parent.with_name("material")
 

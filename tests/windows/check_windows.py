@@ -10,8 +10,8 @@ from xml.etree import ElementTree
 
 import pytest
 
-from tester.course.update.write_tree import write_tree
 from tester.instructor.release.release_rules import load_manifest
+from tests.harness.tester.course.handed_in import make_folder
 
 ROOT = Path(__file__).parents[2]
 WINE = ROOT / ".venv-windows" / "wine"
@@ -159,7 +159,7 @@ def test_what_needs_fork_names_wsl(lab, command, code):
 def clone(tmp_path, monkeypatch):
     """A copy of the project that allows the versions which Wine can load. pip finds only those."""
     clone = tmp_path / "clone"
-    write_tree({file: place.read_bytes() for file, place in load_manifest(ROOT).places.items()}, clone)
+    make_folder(clone, {file: place.read_bytes() for file, place in load_manifest(ROOT).places.items()})
     shutil.copy(WINE.with_name("constraints.txt"), clone)
     settings = clone / "pyproject.toml"
     settings.write_text(re.sub(r'"typer>=[\d.]+"', '"typer"', settings.read_text()))

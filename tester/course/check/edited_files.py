@@ -9,13 +9,12 @@ import subprocess
 from collections.abc import Collection, Iterator, Sequence
 from pathlib import Path
 
-from raftlab.labs import is_lab
+from raftlab.labs import is_lab, lab_above
 from tester.base.course_parts import FILE
-from tester.base.material import place_of
+from tester.base.material import HARNESS_ROOT, place_of
 from tester.base.shell_words import command_line, relative
 from tester.base.text import some
 from tester.course.update.content_hash import decides_points
-from tester.course.update.current_release import source_lab
 from tester.course.update.marker import Marker, marker_in
 from tester.course.update.released_copies import copy_in
 from tester.parts import is_among
@@ -73,8 +72,9 @@ def released_version(lab: Path, marker: Marker, path: str) -> bytes | None:
 
 
 def _versions(lab: Path, path: str) -> Iterator[bytes]:
-    if (own := place_of(source_lab(), path)).is_file():
-        yield own.read_bytes()
+    for root in filter(None, (lab_above(Path.cwd()), HARNESS_ROOT)):  # a fresh copy of the lab, or the full package
+        if (own := place_of(root, path)).is_file():
+            yield own.read_bytes()
     if (copy := copy_in(lab, path)) is not None:
         yield copy
     # The student may have committed the edit.

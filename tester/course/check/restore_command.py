@@ -34,15 +34,13 @@ def restore_command(
 ) -> None:
     """Undo your changes to a lab's tests, keeping your code.
 
-    This command restores the graded tests, their data, course.toml and the test
-    harness (the code that runs the tests) as your course released them. It saves
-    your versions in kept-edits/. Your solution and your own files stay as they
-    are.
+    This command restores the graded tests, their data and course.toml as your
+    course released them. It saves your versions in kept-edits/. Your solution and
+    your own files stay as they are.
 
-    The released files come from the installed raftlab, from your last
-    `tester update`, or from your lab's git history. If they are in none of these
-    places, go to a fresh copy of the lab that your course handed out, and run the
-    command there:
+    The released files come from the copy in your lab's folder .raftlab, or from
+    your lab's git history. If they are in neither place, go to a fresh copy of the
+    lab that your course handed out, and run the command there:
 
       python -m tester restore ../my-lab
 
@@ -65,7 +63,7 @@ def restore_command(
             with replacing(lab / path) as new:
                 new.write_bytes(content)
     if not edited:
-        say(console, "nothing to restore: the tests, the grading rules and the tester are as they were released")
+        say(console, "nothing to restore: the tests and the grading rules are as they were released")
     if found:
         say(console, f"restored {some([*found])}")
     if replaced:

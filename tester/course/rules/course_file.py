@@ -21,6 +21,7 @@ from tester.base.course_table import INSTRUCTOR, CourseTable, suggestion
 from tester.course.rules.instructor_table import InstructorTable
 from tester.course.rules.point_rules import POLICIES, VISIBILITIES, LateRule
 from tester.course.rules.run_counts import table_names
+from tester.course.rules.semester_calendar import Dates, dates_from
 from tester.parts import PARTS
 
 __all__ = ["NO_COURSE", "Course", "Inherited", "course_from", "load_course"]
@@ -59,7 +60,7 @@ class _PartSettings:
     """A table such as [part.2A]. `overrides` has the fields of `Inherited` that the table sets."""
 
     overrides: Mapping[str, Any] = field(default_factory=dict)
-    due: datetime.datetime | None = None
+    dates: Dates = field(default_factory=Dates)
     notice: str = ""
 
 
@@ -79,6 +80,8 @@ class Course(Declarations):
         parts: the list `parts`, or () if the file has none.
         defaults: what the top of the file passes on to all parts.
         due: the due date of the parts that have none of their own.
+        calendar: the dates that the key `start` supplies, by part.
+        raft_date: the value of `given_raft`, if it is a date.
         of_part, of_test: the settings of the parts and of the tests that have a table.
     """
 
@@ -87,6 +90,8 @@ class Course(Declarations):
     defaults: Inherited
     timezone: zoneinfo.ZoneInfo | None
     due: datetime.datetime | None
+    calendar: Mapping[str, Dates]
+    raft_date: datetime.datetime | None
     late: LateRule
     slip_days: int | None
     notice: str
@@ -110,7 +115,12 @@ class Course(Declarations):
         return replace(of_part, **self.of_test.get(test, _TestSettings()).overrides)
 
     def due_of(self, part: str) -> datetime.datetime | None:
-        return self.of_part.get(part, _PartSettings()).due or self.due
+        return self.own_dates(part).due or self.due
+
+    def own_dates(self, part: str) -> Dates:
+        """Returns the dates from the part's table, or else from the calendar."""
+        own, planned = self.of_part.get(part, _PartSettings()).dates, self.calendar.get(part, Dates())
+        return Dates(own.opens or planned.opens, own.due or planned.due)
 
     def points_of(self, test: str, default: float) -> float:
         points = self.of_test.get(test, _TestSettings()).points
@@ -146,6 +156,8 @@ def course_from(declared: Declarations) -> Course:
         defaults=Inherited(**_overrides_in(top)),
         timezone=timezone,
         due=top.date("due", timezone),
+        calendar=_read_calendar(top, timezone),
+        raft_date=_read_raft_date(top.table(INSTRUCTOR), timezone),
         late=late,
         slip_days=slip_days,
         notice=top.paragraphs("notice"),
@@ -169,9 +181,26 @@ def _overrides_in(table: CourseTable) -> dict[str, Any]:
     return {key: value for key, value in values.items() if key in table.data} | places
 
 
+def _read_calendar(top: CourseTable, timezone: zoneinfo.ZoneInfo | None) -> dict[str, Dates]:
+    start = top.beginning("start", timezone)
+    if start is None:
+        return {}
+    if timezone is None:  # an offset from UTC does not hold for twelve weeks
+        raise top.wrong("start", 'needs a time zone; add a line such as timezone = "Europe/Berlin"')
+    if "due" in top.data:
+        raise top.wrong("due", "contradicts the calendar of `start`; move a single deadline with part.2A.due = …")
+    return dates_from(start.astimezone(timezone))
+
+
+def _read_raft_date(instructor: CourseTable, timezone: zoneinfo.ZoneInfo | None) -> datetime.datetime | None:
+    is_flag = isinstance(instructor.value("given_raft"), bool)
+    return None if is_flag else instructor.beginning("given_raft", timezone)
+
+
 def _read_part(table: CourseTable, timezone: zoneinfo.ZoneInfo | None) -> _PartSettings:
     notice = table.paragraphs("notice")
-    settings = _PartSettings(_overrides_in(table), table.date("due", timezone), notice)
+    dates = Dates(table.beginning("opens", timezone), table.date("due", timezone))
+    settings = _PartSettings(_overrides_in(table), dates, notice)
     table.done(*KEYS)  # `use_course` reads the keys that declare a new part
     return settings
 

@@ -36,15 +36,28 @@ _DEFAULT_PATHS = {
 }
 _PUBLIC = ("lab", "wheel", "seeds", "handouts")
 """The paths that may lie in the students' lab."""
-_FLAGS = ("git", "late_by_commit", "at_deadline", "all_runs", "missing_as_zero", "comments", "small_lab", "given_raft")
+_FLAGS = ("git", "late_by_commit", "at_deadline", "all_runs", "missing_as_zero", "comments", "small_lab")
+"""`small_lab` has no effect, but stored course files have it."""
 _TEXTS = ("column", "scheduler")
 _MOST = 1_000_000
-KEYS = (*_PATHS, *_FLAGS, *_TEXTS, "of", "wall_limit", "workers", "least", "paper", "publish")
+KEYS = (
+    *_PATHS,
+    *_FLAGS,
+    *_TEXTS,
+    "of",
+    "wall_limit",
+    "workers",
+    "least",
+    "paper",
+    "publish",
+    "expected_failures",
+    "given_raft",
+)
 PAPERS = ("a4", "letter")
 
 _OF_TERM = (
     "lab", "wheel", "git", "results", "hidden_seed_file", "seeds", "class_list", "names", "least", "handouts", "paper",
-    "publish", "small_lab", "given_raft",
+    "publish", "expected_failures", "small_lab", "given_raft",
 )  # fmt: skip
 """Keys that have one value for the whole term, and so for all parts."""
 _OF_PART = ("submissions", "submitted", "teams", "column")
@@ -176,6 +189,10 @@ def _checked(table: CourseTable, key: str) -> object:
         return table.word(key, "", PAPERS)
     if key == "publish":
         return table.files(key)
+    if key == "expected_failures":
+        return table.texts(key, 'tests, such as ["test_ours"]')
+    if key == "given_raft":  # `course_from` checks a date, because that needs the course's time zone
+        return table.value(key)
     text = table.text(key, "")
     if key in _PATHS and "{" in text.replace(_PART, ""):
         raise table.wrong(key, f"is {text!r}, but only {_PART} is allowed as a placeholder")

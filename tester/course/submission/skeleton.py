@@ -16,7 +16,7 @@ _derive: Callable[[], Mapping[str, bytes]] | None = None
 
 
 def derive_with(function: Callable[[], Mapping[str, bytes]]) -> None:
-    """Names the function that cuts the skeleton out of the reference. Students do not have one."""
+    """Names the function that returns the skeleton in the instructor's package. Students do not have one."""
     global _derive
     _derive = function
 

@@ -3,30 +3,25 @@
 from __future__ import annotations
 
 import ast
-import functools
 import hashlib
 import json
 import warnings
 from collections.abc import Mapping
-from pathlib import Path
 from typing import Any
 
-from labrpc.hosts.code.disk_cache import cached
-from raftlab.labs import HARNESS
 from tester.base.course_parts import FILE as COURSE
 from tester.base.stored_files import decoded, parse_toml
 from tester.engine import canonical_code
 
 __all__ = ["content_hash", "decides_points", "same_content"]
 
-_ABOUT_DEADLINES = ("due", "late", "timezone")
+_ABOUT_DEADLINES = ("due", "late", "opens", "start", "timezone")
 """The keys of course.toml that a student's own check does not use."""
 
 
 def decides_points(path: str) -> bool:
-    """Whether the file at this path in a lab is a test, a test's data, the course's rules or code of the harness."""
-    top = path.partition("/")[0]
-    return path == COURSE or top == "tests" or (top in HARNESS and path.endswith(".py"))
+    """Whether the file at this path in a lab is a test, a test's data or the course's rules."""
+    return path == COURSE or path.startswith("tests/")
 
 
 def same_content(path: str, one: bytes, other: bytes) -> bool:
@@ -36,8 +31,8 @@ def same_content(path: str, one: bytes, other: bytes) -> bool:
 def content_hash(path: str, content: bytes) -> str:
     """Hashes a file without its line ends. In Python and in course.toml, layout and comments do not count either."""
     try:
-        if path.endswith(".py"):  # parsing a whole lab takes seconds
-            return cached(lambda: _hash_of_code(content).encode(), _own_code(), content).decode()
+        if path.endswith(".py"):
+            return _hash_of_code(content)
         if path == COURSE:
             rules = _without_deadlines(parse_toml(decoded(content)))
             return _hash(json.dumps(rules, sort_keys=True, default=str).encode())
@@ -53,11 +48,6 @@ def _hash_of_code(source: bytes) -> str:
 
 def _hash(content: bytes) -> str:
     return hashlib.sha256(content).hexdigest()[:16]
-
-
-@functools.cache
-def _own_code() -> bytes:
-    return Path(__file__).read_bytes() + Path(canonical_code.__file__).read_bytes()
 
 
 def _without_deadlines(table: Mapping[str, Any]) -> dict[str, Any]:

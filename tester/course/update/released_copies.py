@@ -1,6 +1,6 @@
-"""Keeps a copy of the files that decide points after an update, so that `tester restore` can find them.
+"""Keeps a copy of the files that decide points, so that `tester restore` can find them.
 
-Until the student commits the update, the lab's git history has only the earlier release.
+A lab may have no git history, or only that of an earlier release.
 """
 
 from __future__ import annotations

@@ -6,12 +6,14 @@ from collections.abc import Collection, Sequence
 from fnmatch import fnmatchcase
 from typing import NamedTuple
 
-from tester.course.update.handout_headers import handout_of
+from tester.instructor.release.handout_headers import handout_of
 
-__all__ = ["GUIDE", "Entry", "students_menu"]
+__all__ = ["GUIDE", "THE_PARTS", "Entry", "students_menu"]
 
 GUIDE = "guides/student"
 """The page that students read first. It stands above the menu."""
+
+THE_PARTS = "The parts"
 
 
 class Entry(NamedTuple):
@@ -28,10 +30,7 @@ class Entry(NamedTuple):
 _ENTRIES = (
     Entry(page="handouts/0", below=["0"]),
     Entry(page="handouts/threads", below=["handouts/asyncio", "handouts/simulator"]),
-    Entry(title="Raft", below=["2[A-Z]"]),
-    Entry(title="The key/value store", below=["[34][A-Z]"]),
-    Entry(title="MapReduce, shards and transactions", below=["[156][A-Z]"]),
-    Entry(title="Further parts", below=["[0-9][A-Z]"]),  # only a course's own parts are left, such as 7A
+    Entry(title=THE_PARTS, below=["[0-9][A-Z]"]),
     Entry(page="guides/debugging", below=["guides/hunting", "handouts/storms", "guides/play", "guides/scenarios"]),
     Entry(page="grading", below=["rules", "test-details"]),
     Entry(title="Reference", below=["interfaces", "command-line", "glossary", "*"]),
@@ -42,14 +41,18 @@ A handout is matched by the name of its part, so a course's page handouts/2b-our
 """
 
 
-def students_menu(pages: Collection[str]) -> list[Entry]:
-    """Returns a menu that has each of a lab's `pages` once, except for `GUIDE`. It has no empty group."""
+def students_menu(pages: Collection[str], order: Sequence[str] = ()) -> list[Entry]:
+    """Returns a menu that has each of a lab's `pages` once, except for `GUIDE`. It has no empty group.
+
+    The handouts of the parts in `order` come before those of the other parts.
+    """
     entries = [entry for entry in _ENTRIES if entry.title or entry.page in pages]
     unplaced = {*pages} - {GUIDE, *(entry.page for entry in entries)}
     menu = []
     for entry in entries:
         below: list[str] = []
-        for pattern in entry.below:
+        patterns = [*order, *entry.below] if entry.title == THE_PARTS else entry.below
+        for pattern in patterns:
             below += sorted(page for page in unplaced if fnmatchcase(handout_of(f"docs/{page}.md") or page, pattern))
             unplaced.difference_update(below)
         if entry.page or below:

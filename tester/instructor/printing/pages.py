@@ -23,9 +23,11 @@ from pygments.formatters import HtmlFormatter
 from pygments.lexers import get_lexer_by_name
 from pygments.util import ClassNotFound
 
-from tester.course.update.handout_headers import HANDOUTS, handout_of, title_of
-from tester.instructor.printing.menu import GUIDE, students_menu
+from tester.instructor.printing.menu import GUIDE, THE_PARTS, students_menu
+from tester.instructor.release.handout_headers import HANDOUTS, handout_of, title_of
 from tester.instructor.release.page_links import WEB_ADDRESS, target_of
+from tester.instructor.release.schedule import Assignment
+from tester.parts import PARTS
 
 __all__ = ["ATTACHMENTS", "GENERATOR", "Pages", "light", "name_of", "place_on_site"]
 
@@ -60,18 +62,22 @@ class Pages:
         course: the course's name, or "".
         paper: a size of paper in CSS, such as "a4".
         attachments: the paths of the course's files that are no pages. The website has each at its `place_on_site`.
+        schedule: the course's parts, in its order.
     """
 
     tree: Mapping[str, bytes]
     course: str
     paper: str
     attachments: Sequence[str] = ()
+    schedule: Sequence[Assignment] = ()
 
     @property
     def files(self) -> list[str]:
         """The paths of all pages. The handouts are in the course's order, each before its further pages."""
         files = (file for file in self.tree if file.startswith("docs/") and file.endswith(".md"))
-        return sorted(files, key=name_of)
+        order = ["0", *(assignment.part for assignment in self.schedule)]
+        place_by_part = {part: place for place, part in enumerate(order)}
+        return sorted(files, key=lambda file: (place_by_part.get(handout_of(file), len(order)), name_of(file)))
 
     def site(self, printed: Sequence[str]) -> dict[str, str]:
         """Returns the website's files by name. Its front page links to the PDF files of the pages in `printed`."""
@@ -115,12 +121,18 @@ class Pages:
             if file in printed:
                 link += f' (<a href="{quote(name_of(file))}.pdf">PDF</a>)'
             link_by_page[file.removeprefix("docs/").removesuffix(".md")] = link
+        for assignment in self.schedule:  # a part that has not opened yet has no page
+            page = f"handouts/{assignment.part.lower()}"
+            link_by_page.setdefault(page, escape(f"Part {assignment.part}: {PARTS[assignment.part]}"))
+            if assignment.dates:
+                link_by_page[page] += f"<br><small>{escape(assignment.dates)}</small>"
         entries = []
-        for entry in students_menu(link_by_page):
+        for entry in students_menu(link_by_page, [assignment.part for assignment in self.schedule]):
             label = link_by_page[entry.page] if entry.page else entry.title
             if entry.below:
                 links = [link_by_page[page] for page in entry.below]
-                entries.append(f"<details><summary>{label}</summary>{_list(links)}</details>")
+                state = " open" if entry.title == THE_PARTS else ""
+                entries.append(f"<details{state}><summary>{label}</summary>{_list(links)}</details>")
             else:
                 entries.append(label)
         guide = f"<p>Start here: {link_by_page[GUIDE]}</p>" if GUIDE in link_by_page else ""

@@ -20,14 +20,15 @@ from tester.base.course_parts import FILE, course_files
 from tester.base.text import some
 from tester.course.commands import on_os_error
 from tester.course.rules.course_file import Course
-from tester.course.update.handout_headers import HANDOUTS, handout_of
 from tester.course.update.marker import digest_of, marker_in
+from tester.instructor.release.handout_headers import HANDOUTS, handout_of
 from tester.instructor.release.page_comments import myst_comments, without_comments
 from tester.instructor.release.page_links import linked_paths
 from tester.instructor.release.release_rules import Manifest
+from tester.instructor.release.solution_lines import stop_if_wrong
 from tester.parts import PACKAGES, TABLE, is_among
 
-__all__ = ["course_pages", "page_warnings", "withheld_files"]
+__all__ = ["check_comments", "course_pages", "page_warnings", "withheld_files"]
 
 _PAGE_OF_A_HANDOUT = re.compile(rf"{HANDOUTS}/[0-9][a-z]?(-[^/]*)?\.md")
 
@@ -84,18 +85,22 @@ def page_warnings(manifest: Manifest, course: Course, tree: Collection[str]) -> 
     for path in unused:
         if (name := _as_page_of_a_handout(path)) != path and _is_page_of_a_handout(name):
             yield f"{path} stays back because of a capital letter or `_` in its name; to hand it out, call it {name}"
-    for path, content in pages.items():
-        if lines := myst_comments(path, content):
-            yield (
-                f"students can read the line `{lines[0]}` in {path}; if it is private, put it between <!-- and -->, "
-                "and otherwise begin it with a backslash"
-            )
+
+
+def check_comments(manifest: Manifest, course: Course) -> None:
+    """Raises `UsageError` if a page has a line that students would read, but that may have been meant as a comment."""
+    pages = course_pages(manifest, course)
+    stop_if_wrong(
+        [f"{path}: {line}" for path, content in pages.items() for line in myst_comments(path, content)],
+        "nothing was handed out, because these lines look like comments, but students would read them; put a private "
+        "line between <!-- and -->, and begin a public one with a backslash",
+    )
 
 
 def withheld_files(manifest: Manifest, course: Course, tree: Collection[str]) -> list[str]:
     """Returns the course's files that seem meant for students, but are not in the lab with the paths `tree`."""
     used = {*course_pages(manifest, course), *(path for path in tree if path not in manifest.places)}
-    later_packages = {*PACKAGES} - {path.partition("/")[0] for path in tree}  # a small lab gets them with their parts
+    later_packages = {*PACKAGES} - {path.partition("/")[0] for path in tree}  # the lab gets them with their parts
     paths = _meant_for_students(manifest, course.folder)
     return [path for path in paths if path not in used and path.partition("/")[0] not in later_packages]
 

@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Collection, Mapping
 from dataclasses import dataclass, field
 from pathlib import Path
 
+from tester.course.update.apply import STAGE
 from tester.course.update.marker import MARKER, digest_of
 from tester.course.update.released_copies import COPIES
 
@@ -20,41 +21,49 @@ class FolderChanges:
 
     Attributes:
         edited, added: the contents by path.
-        unread: the tools' own folders, and whatever is too large or cannot be read.
+        of_tools: git's data, virtual environments and caches.
+        unread: links to folders, and whatever is too large or cannot be read.
     """
 
     folder: Path
     edited: dict[str, bytes] = field(default_factory=dict)
     added: dict[str, bytes] = field(default_factory=dict)
+    of_tools: list[str] = field(default_factory=list)
     unread: list[str] = field(default_factory=list)
 
 
-def changes_in(folder: Path, digest_by_path: Mapping[str, str]) -> FolderChanges:
-    """Reads all of `folder`. `digest_by_path` has the hash of each file as it was written."""
+def changes_in(folder: Path, *written: Mapping[str, str], ignored: Collection[str] = ()) -> FolderChanges:
+    """Reads all of `folder`, except the `ignored` paths and what the next update replaces anyway.
+
+    Each of `written` maps paths to hashes. A file with any of its hashes is no change.
+    """
     changes = FolderChanges(folder)
-    places = [folder]
+    places = [*folder.iterdir()] if folder.is_dir() else []
     for place in places:  # the loop appends the entries of each folder
         path = place.relative_to(folder).as_posix()
+        if path in (MARKER, COPIES, STAGE, *ignored):
+            continue
         try:
-            if place.is_dir() and (place == folder or not _is_opaque(place)):
+            if _belongs_to_a_tool(place):
+                changes.of_tools.append(path)
+            elif place.is_dir() and not place.is_symlink():
                 places += sorted(place.iterdir())
-            elif not place.is_file() or place.stat().st_size > _MOST_BYTES:
+            elif place.is_file() and place.stat().st_size <= _MOST_BYTES:
+                _compare(changes, path, place.read_bytes(), {digests[path] for digests in written if path in digests})
+            else:
                 changes.unread.append(path)
-            elif path not in (MARKER, COPIES):
-                _compare(changes, path, place.read_bytes(), digest_by_path.get(path))
         except OSError:
             changes.unread.append(path)
     return changes
 
 
-def _compare(changes: FolderChanges, path: str, content: bytes, digest: str | None) -> None:
-    if digest is None:
+def _compare(changes: FolderChanges, path: str, content: bytes, digests: set[str]) -> None:
+    if not digests:
         changes.added[path] = content
-    elif digest not in (digest_of(content), digest_of(content.replace(b"\r\n", b"\n"))):
+    elif digests.isdisjoint(map(digest_of, (content, content.replace(b"\r\n", b"\n")))):
         changes.edited[path] = content
 
 
-def _is_opaque(folder: Path) -> bool:
-    """Whether `folder` is a link, which may lead anywhere, or is git's data, a virtual environment or a cache."""
-    is_tagged = (folder / "pyvenv.cfg").exists() or (folder / "CACHEDIR.TAG").exists()
-    return folder.is_symlink() or folder.name in (".git", "__pycache__") or is_tagged
+def _belongs_to_a_tool(place: Path) -> bool:
+    is_tagged = place.is_dir() and ((place / "pyvenv.cfg").exists() or (place / "CACHEDIR.TAG").exists())
+    return is_tagged or place.name in (".git", "__pycache__")

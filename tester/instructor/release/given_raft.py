@@ -1,4 +1,4 @@
-"""Hands out the reference Raft in given/raft/, once nobody can submit one of the course's parts 2 on time any more.
+"""Hands out the reference Raft in given/raft/, once a copy of it can no longer earn points for parts 2.
 
 Students choose whether to copy the folder over their own raft/, so grading does not know of it.
 """
@@ -9,112 +9,94 @@ import datetime
 import math
 import re
 import time
-from collections.abc import Collection, Iterator
+from collections.abc import Collection
 from dataclasses import replace
-from typing import NamedTuple
 
 from rich.console import Console
 
 from labrpc.errors import UsageError
-from tester.course.commands import say, warn
+from tester.course.commands import say
 from tester.course.rules.course_file import Course
-from tester.course.rules.course_rules import Rules, rules_of
+from tester.course.rules.course_rules import rules_of
 from tester.course.rules.days_late import time_after
 from tester.course.update.changes import GIVEN_RAFT, Release
+from tester.course.update.marker import Marker
+from tester.instructor.release.schedule import short_time
 from tester.instructor.similar.similar_code import skeleton_and_reference
 from tester.instructor.term.extensions import extended_deadlines
-from tester.parts import PARTS, is_raft_part
+from tester.parts import PARTS, is_raft_part, with_foundations
 
-__all__ = ["announce_raft", "is_raft_due", "with_given_raft"]
+__all__ = ["announce_raft", "with_raft_if_due"]
 
 _UNGIVEN_MODULES = re.compile(rb"(?m)^    (?:membership|production)\.py .*\n")
 """The lines of raft/__init__.py that describe modules which only the real service needs."""
 
 
-class _Deadline(NamedTuple):
-    """The latest deadline that any student has for a part. `extended` is in seconds since 1970, without slip days."""
+def with_raft_if_due(release: Release, course: Course, earlier: Marker | None) -> Release:
+    """Adds the Raft if its time has come, or if the lab with the marker `earlier` has it already.
 
-    part: str
-    rules: Rules
-    extended: float
-
-    def after(self, late_days: int = 0) -> float:
-        """Returns the end of the time in which a submission is charged for at most `late_days`."""
-        days = max((self.rules.slip_days or 0) + late_days, self.rules.late.grace_hours / 24)
-        return time_after(self.extended, days, self.rules.timezone)
-
-    def shown(self, at: float) -> str:
-        zone = self.rules.timezone or self.rules.due[self.part].tzinfo
-        return f"{datetime.datetime.fromtimestamp(at, zone):%Y-%m-%d %H:%M %Z}"
-
-
-def is_raft_due(course: Course) -> bool:
-    return bool(course.instructor.value("given_raft")) and not _awaited(course)
-
-
-def with_given_raft(release: Release) -> Release:
+    Raises:
+        UsageError: the course gives a Raft, but its time is unknown or never comes.
+    """
+    was_given = earlier is not None and _has_raft(earlier.files)
+    if not was_given and (not course.instructor.value("given_raft") or _awaited(course, release.parts)):
+        return release
     _, reference = skeleton_and_reference("raft")
     given = {GIVEN_RAFT + path.removeprefix("raft/"): source for path, source in reference.items()}
     given[f"{GIVEN_RAFT}__init__.py"] = _UNGIVEN_MODULES.sub(b"", reference["raft/__init__.py"])
     return replace(release, files={**release.files, **given})
 
 
-def announce_raft(console: Console, course: Course, tree: Collection[str]) -> None:
-    """Says that the lab with the paths `tree` has the solution of part 2, or else what the course is waiting for."""
-    if not course.instructor.value("given_raft"):
-        return
-    if not any(path.startswith(GIVEN_RAFT) for path in tree):
-        warn(
-            console,
-            f"{GIVEN_RAFT} is left out for now, because {_awaited(course) or 'a deadline has only just passed'}",
-        )
-        return
-    say(console, f"STUDENTS GET THE SOLUTION OF PART 2, in {GIVEN_RAFT}", "bold red")
-    say(console, f"  {_about_late_work(course)}", "bold red")
+def announce_raft(console: Console, course: Course, release: Release) -> None:
+    """Says that `release` has the solution of part 2, or else what the course is waiting for."""
+    if _has_raft(release.files):
+        say(console, f"STUDENTS GET THE SOLUTION OF PART 2, in {GIVEN_RAFT}", "bold red")
+    elif course.instructor.value("given_raft"):
+        say(console, f"{GIVEN_RAFT} comes with the first update {_awaited(course, release.parts) or 'from now on'}")
 
 
-def _awaited(course: Course) -> str:
-    """Returns the reason why students must not have the Raft yet, with a remedy, or "" if they may have it."""
+def _has_raft(paths: Collection[str]) -> bool:
+    return any(path.startswith(GIVEN_RAFT) for path in paths)
+
+
+def _awaited(course: Course, parts: Collection[str]) -> str:
+    """Says what must happen before a lab with these `parts` gets the Raft, or returns "" if it may have it now."""
+    if course.raft_date is not None:
+        return f"after {short_time(course.raft_date)}" if time.time() < course.raft_date.timestamp() else ""
     try:
-        deadlines = [*_deadlines(course)]
+        last = max(_ends_of_points(course), default=None)
     except UsageError as error:
-        return f"the last deadline is unknown: {error}"
-    last = max(deadlines, key=_Deadline.after, default=None)
-    if last is None or last.after() < time.time():
-        return ""
-    return (
-        f"part {last.part} can be submitted on time until {last.shown(last.after())}, counting extensions, slip days "
-        "and the grace period; after that time, update the lab with --course"
-    )
+        raise UsageError(
+            f"{course.where}given_raft cannot tell when the solution of part 2 may be published, because {error}; "
+            "correct that, or name the day, such as given_raft = 2026-11-16"
+        ) from None
+    conditions = []
+    if last is not None and time.time() <= last.timestamp():
+        conditions.append(f"after {short_time(last)}, until which work on part 2 can earn points")
+    if not any("2D" in with_foundations([part]) for part in parts if not is_raft_part(part)):
+        conditions.append("once the lab has a part that builds on 2D")
+    return ", and ".join(conditions)
 
 
-def _deadlines(course: Course) -> Iterator[_Deadline]:
-    """Yields the deadlines of the course's parts 2. Raises `UsageError` if one has none, or a list is unreadable."""
+def _ends_of_points(course: Course) -> list[datetime.datetime]:
+    """Returns, for each of the course's parts 2, the last moment at which any student's work can earn points.
+
+    Raises:
+        UsageError: there is no such moment, or a list cannot be read. The message completes "because …".
+    """
     assigned = rules_of(course).parts
-    for part in [*filter(is_raft_part, PARTS)]:
+    ends = []
+    for part in filter(is_raft_part, PARTS):
         # A part with a date of its own is planned, even if it has not been added to `parts` yet.
-        has_own_date = part in course.of_part and course.of_part[part].due
-        if part not in assigned and not has_own_date:
+        if part not in assigned and not course.own_dates(part).due:
             continue
         rules = rules_of(course, parts=[part])
-        due = rules.due_at(part)
-        if due is None:
-            raise UsageError(f"part {part} has no due date; set part.{part}.due in {course.path}")
-        yield _Deadline(part, rules, max([due, *extended_deadlines(course, rules, part)]))
-
-
-def _about_late_work(course: Course) -> str:
-    deadlines = [*_deadlines(course)]
-    if not deadlines:
-        return "your course has none of the parts 2A to 2D, so there is no late work for them"
-    late = deadlines[0].rules.late
-    if not late.percent_per_day:
-        return f"late work for part 2 is still accepted, and {course.path} deducts nothing for it"
-    if late.most_percent < 100:
-        return f"late work for part 2 is still accepted, and loses at most {late.most_percent:g}% of its points"
-    days_with_points = math.ceil(100 / late.percent_per_day) - 1
-    last = max(deadlines, key=lambda deadline: deadline.after(days_with_points))
-    end = last.after(days_with_points)
-    if end < time.time():
-        return f"late work for part 2 has earned no points since {last.shown(end)}"
-    return f"late work for part {last.part} is still accepted, and earns points until {last.shown(end)}"
+        if part not in rules.due:
+            raise UsageError(f"part {part} has no due date")
+        if not rules.late.percent_per_day or rules.late.most_percent < 100:
+            raise UsageError("late work never loses all its points under [late]")
+        late_days = (rules.slip_days or 0) + math.ceil(100 / rules.late.percent_per_day) - 1
+        deadline = max([rules.due[part].timestamp(), *extended_deadlines(course, rules, part)])
+        end = time_after(deadline, max(late_days, rules.late.grace_hours / 24), rules.timezone)
+        ends.append(datetime.datetime.fromtimestamp(end, rules.timezone or rules.due[part].tzinfo))
+    return ends

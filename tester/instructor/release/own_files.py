@@ -2,146 +2,97 @@
 
 from __future__ import annotations
 
-import json
-from collections.abc import Collection, Mapping, Sequence
-from pathlib import Path
+from collections.abc import Collection, Mapping
 
 from rich.console import Console
 
 from tester.base.course_parts import FILE as COURSE
-from tester.base.material import SKELETON
-from tester.base.text import listed, some
-from tester.course.commands import say, warn
+from tester.base.text import some
+from tester.course.commands import say
 from tester.course.rules.course_file import Course
-from tester.course.update.marker import MARKER, read_marker
+from tester.course.update.changes import Release
 from tester.instructor.release.file_texts import FileTexts
 from tester.instructor.release.folder_changes import FolderChanges
 from tester.instructor.release.private_texts import Passage, Private, PrivateTexts
 from tester.instructor.release.release_rules import Manifest
-from tester.instructor.release.tree_checks import stop_if_wrong
-from tester.parts import LAB_PACKAGES, PACKAGES
+from tester.instructor.release.solution_lines import stop_if_wrong
+from tester.parts import LAB_PACKAGES
 
-__all__ = ["check_own_files", "list_own_files", "own_files", "without_published"]
-
-
-def own_files(manifest: Manifest, tree: Mapping[str, bytes]) -> dict[str, bytes]:
-    """Returns the files of `tree` that the course has written: its rules, pages, tests, data and starter code."""
-    marker = read_marker(tree[MARKER])
-    assert marker is not None
-    places = {COURSE, "docs", "tests", *marker.student} - {*LAB_PACKAGES}
-    raftlabs_paths = {*manifest.released()} - {*marker.course_pages}
-    return {path: tree[path] for path in sorted(tree.keys() - raftlabs_paths) if path.partition("/")[0] in places}
+__all__ = ["check_own_files", "list_own_files", "own_files", "stop_unless_published"]
 
 
-def without_published(course: Course, tree: Mapping[str, bytes]) -> dict[str, bytes]:
-    """Returns `tree` without the files under `publish`, and without their copies in the file of all starter code."""
-    published = course.instructor.published_files
-    files = {path: tree[path] for path in tree.keys() - published}
-    if published and SKELETON in files:
-        sources = {path: source for path, source in json.loads(files[SKELETON]).items() if path not in published}
-        files[SKELETON] = json.dumps(sources, indent=1).encode()
-    return files
+def own_files(manifest: Manifest, release: Release) -> dict[str, bytes]:
+    """Returns the files of `release` that the course has written: its rules, pages, tests, data and starter code."""
+    places = {COURSE, "docs", "tests", *release.student} - {*LAB_PACKAGES}
+    raftlabs_paths = {*manifest.released()} - {*release.course_pages}
+    paths = sorted(release.files.keys() - raftlabs_paths)
+    return {path: release.files[path] for path in paths if path.partition("/")[0] in places}
 
 
-def check_own_files(manifest: Manifest, course: Course, files: Mapping[str, bytes]) -> None:
-    """Raises `UsageError` if one of `files` has the secret, or has a solution, an answer or a secret test.
+def check_own_files(manifest: Manifest, course: Course, tree: Collection[str], files: Mapping[str, bytes]) -> None:
+    """Raises `UsageError` if one of `files` has private text, and is not listed under `publish`.
 
-    A file under `publish` may have all of these but the secret.
+    No file may have the secret. `tree` has all paths of the course's lab.
     """
     if not files:
         return
-    private = PrivateTexts(manifest, course, files)
-    published = course.instructor.published_files
+    private = PrivateTexts(manifest, course, tree)
     errors_by_path = {}
     for path, content in sorted(files.items()):
-        passages = _certain_passages(private, path, content)
+        passages = _passages(private, path, content)
         stop_if_wrong(
             [passage.message for passage in passages if passage.kind is Private.SECRET],
             "nothing was handed out, because these files contain your secret; remove it from them",
         )
-        if passages and path not in published:
+        if passages:
             passages = _passages_as_written(private, course, path) or passages
             errors_by_path[path] = [passage.message for passage in passages]
+    stop_unless_published(course, errors_by_path, "your files would reveal private text; remove the passages below")
+
+
+def stop_unless_published(course: Course, errors_by_path: Mapping[str, list[str]], reason: str) -> None:
+    """Raises `UsageError` with the errors of the paths that `publish` does not list. `reason` ends with a remedy."""
+    published = course.instructor.published_files
     paths = ", ".join(f'"{path}"' for path in sorted({*published, *errors_by_path}))
     stop_if_wrong(
-        [error for errors in errors_by_path.values() for error in errors],
-        "nothing was handed out, because your files would reveal solution code, answers or secret tests; remove the "
-        f"passages below, or, if students should have them, write `publish = [{paths}]` under [instructor] in "
-        f"{course.path or 'the --course file'}",
+        [error for path, errors in errors_by_path.items() if path not in published for error in errors],
+        f"nothing was handed out, because {reason}, or, if students should have them, write `publish = [{paths}]` "
+        f"under [instructor] in {course.path or 'a file for --course'}",
     )
 
 
-def _certain_passages(private: PrivateTexts, path: str, content: bytes) -> list[Passage]:
-    passages = private.passages_in(path, FileTexts(path, content).text_by_name)
-    return [passage for passage in passages if not passage.kind.may_be_chance]
+def _passages(private: PrivateTexts, path: str, content: bytes) -> list[Passage]:
+    return private.passages_in(path, FileTexts(path, content).text_by_name)
 
 
 def _passages_as_written(private: PrivateTexts, course: Course, path: str) -> list[Passage]:
     """Searches the instructor's own copy of a page, whose line numbers differ from those in the lab."""
     if course.path is None or not path.endswith(".md") or not (course.folder / path).is_file():
         return []
-    return _certain_passages(private, path, (course.folder / path).read_bytes())
+    return _passages(private, path, (course.folder / path).read_bytes())
 
 
-def list_own_files(
-    console: Console,
-    manifest: Manifest,
-    course: Course,
-    tree: Collection[str],
-    files: Mapping[str, bytes],
-    changes: FolderChanges,
-) -> None:
-    """Prints what students get besides raftlab's own files, and warns of private text in it.
+def list_own_files(console: Console, course: Course, files: Mapping[str, bytes], changes: FolderChanges) -> None:
+    """Prints what students get besides raftlab's own files. All of it has passed `check_own_files`.
 
     Args:
-        tree: all paths in the course's lab.
-        files: the course's files that the command hands out. They have passed `check_own_files`.
+        files: the course's files that the command hands out.
         changes: what somebody has edited in or added to the folder that students get.
     """
-    warnings = []
-    if present_files := {**files, **changes.edited, **changes.added}:
-        private = PrivateTexts(manifest, course, tree)
-        published = course.instructor.published_files
+    present_files = {**files, **changes.edited, **changes.added}
+    if present_files:
         say(console, "students get these files of yours; raftlab cannot recognise private notes, so read the list:")
-        for path, content in sorted(present_files.items()):
-            texts = FileTexts(path, content)
-            passages = private.passages_in(path, texts.text_by_name)
-            remarks = [_what_was_found(passages, is_complete=texts.is_complete), *_origin(path, changes)]
-            if path in published:
-                remarks.append("listed under `publish`")
-                passages = [passage for passage in passages if passage.kind is Private.SECRET]
-            say(console, f"  {path} ({'; '.join(remarks)})")
-            warnings += [f"students get private text: {passage.message}" for passage in passages[:1]]
-    warn(console, *warnings, *_about_starter_code(changes))
-    if changes.unread:
-        say(console, f"students also get these, which were not searched: {some(changes.unread, 20)}")
-
-
-def _what_was_found(passages: Sequence[Passage], *, is_complete: bool) -> str:
-    if passages:
-        return f"contains {listed([*dict.fromkeys(passage.kind.value for passage in passages)])}"
-    if not is_complete:
-        return "not checked, because raftlab cannot read all of it as text"
-    return "no copy of private text found"
-
-
-def _origin(path: str, changes: FolderChanges) -> list[str]:
-    if path in changes.edited:
-        return [f"edited in {changes.folder}"]
-    if path in changes.added:
-        return [f"added to {changes.folder}"]
-    return []
-
-
-def _about_starter_code(changes: FolderChanges) -> list[str]:
-    """Warns of all code in the students' packages, because the search knows only some of the possible solutions."""
-    changed_paths = sorted({*changes.edited, *changes.added})
-    # A copy counts too, such as kept-edits/…/raft/raft.py or raft/raft.py.orig.
-    code_paths = [path for path in changed_paths if ".py" in Path(path).suffixes and {*Path(path).parts} & {*PACKAGES}]
-    if not code_paths:
-        return []
-    return [
-        f"{changes.folder} may contain a solution, because this is not the starter code: {some(code_paths, 20)}; "
-        "before you give the folder to a class, delete these files and run `tester update --restore` on it, or "
-        "release the lab into a new folder"
-    ]
+    for path, content in sorted(present_files.items()):
+        if path in course.instructor.published_files:
+            remark = "listed under `publish`"
+        elif FileTexts(path, content).is_complete:
+            remark = "no copy of private text found"
+        else:
+            remark = "not checked, because raftlab cannot read all of it as text"
+        if path in changes.edited:
+            remark += f"; edited in {changes.folder}"
+        elif path in changes.added:
+            remark += f"; added to {changes.folder}"
+        say(console, f"  {path} ({remark})")
+    if unsearched := [*changes.of_tools, *changes.unread]:
+        say(console, f"students also get these, which were not searched: {some(unsearched, 20)}")

@@ -15,6 +15,7 @@ from __future__ import annotations
 import ast
 import contextlib
 import re
+import textwrap
 from collections.abc import Mapping
 from pathlib import Path
 from typing import NamedTuple
@@ -25,12 +26,12 @@ from tester.base.course_parts import course_files
 from tester.base.material import LABS
 from tester.base.stored_files import decoded
 from tester.instructor.release.secret_tests import without_secret_tests
-from tester.instructor.release.skeleton import SUBSTANTIAL, not_implemented
-from tester.instructor.release.tree_checks import leaks
+from tester.instructor.release.solution_lines import SUBSTANTIAL, leaks
 from tester.parts import LAB_PACKAGES, PACKAGES, TABLE, course_folder
 
 __all__ = ["files_of_own_parts", "own_secret_lines", "own_skeletons", "without_solution"]
 
+_LINE_LENGTH = 120
 _HANDOUTS = "docs/handouts"
 _MARK = re.compile(r"(?P<indent>\s*)#+ *(?P<word>BEGIN|END) SOLUTION\b[: ]*(?P<todo>.*)")
 _LIKE_A_MARK = re.compile(r"#\W*(BEGIN|END)[\W_]*SOLUTION", re.IGNORECASE)
@@ -201,4 +202,14 @@ def _raise_for(mark: re.Match[str]) -> str:
     if not mark["todo"]:
         return ""
     task = mark["todo"].strip().replace("\\", "/").replace('"', "'")  # either character could break the string
-    return not_implemented(task, mark["indent"])
+    return _not_implemented(task, mark["indent"])
+
+
+def _not_implemented(text: str, indent: str) -> str:
+    """Returns the source of a statement that raises `NotImplementedError(text)`, on several lines if it is long."""
+    one_line = f'{indent}raise NotImplementedError("{text}")'
+    if len(one_line) <= _LINE_LENGTH:
+        return one_line + "\n"
+    inner = indent + "    "
+    pieces = textwrap.wrap(text, _LINE_LENGTH - len(inner) - 3, drop_whitespace=False)
+    return f"{indent}raise NotImplementedError(\n" + "".join(f'{inner}"{piece}"\n' for piece in pieces) + f"{indent})\n"

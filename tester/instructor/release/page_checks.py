@@ -10,7 +10,7 @@ from collections.abc import Collection, Mapping
 from pathlib import Path
 
 from tester.instructor.release.release_rules import load_manifest
-from tester.instructor.release.tree_checks import leaks, secret_lines
+from tester.instructor.release.solution_lines import leaks, secret_lines
 
 __all__ = ["MOST_QUOTED", "leaks_in_pages"]
 

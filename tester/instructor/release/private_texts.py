@@ -28,9 +28,8 @@ from tester.instructor.release.own_parts import own_secret_lines
 from tester.instructor.release.page_checks import MOST_QUOTED
 from tester.instructor.release.release_rules import Manifest
 from tester.instructor.release.secret_tests import secret_code, without_secret_tests
-from tester.instructor.release.skeleton import SUBSTANTIAL
+from tester.instructor.release.solution_lines import SUBSTANTIAL, leaks, secret_lines
 from tester.instructor.release.students_data import students_data
-from tester.instructor.release.tree_checks import leaks, secret_lines
 from tester.parts import LAB_PARTS, part_of
 
 __all__ = ["ANSWERS", "Passage", "Private", "PrivateTexts"]
@@ -52,11 +51,6 @@ class Private(Enum):
     SECRET_TEST = "a secret test"
     TEST_LINE = "a line of a secret test"
     WITHHELD = "a copy of a private file"
-
-    @property
-    def may_be_chance(self) -> bool:
-        """Whether an innocent file can have such a text, as a page does whose old draft is still in the folder."""
-        return self in (Private.TEST_LINE, Private.WITHHELD)
 
 
 class Passage(NamedTuple):

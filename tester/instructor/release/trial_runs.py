@@ -8,6 +8,7 @@ from __future__ import annotations
 import contextlib
 import io
 import traceback
+from collections.abc import Collection
 from pathlib import Path
 
 from rich.console import Console
@@ -26,7 +27,8 @@ from tester.engine.attempt import Attempt, execute
 from tester.engine.graded import GradedTest, tests_in
 from tester.engine.run_spec import RunSpec
 from tester.engine.status import Status
-from tester.parts import packages_of
+from tester.instructor.release.solution_lines import stop_if_wrong
+from tester.parts import is_among, packages_of
 
 __all__ = ["try_own_tests"]
 
@@ -35,16 +37,19 @@ _WALL_S = 60.0
 _LONGEST_ERROR = 300
 
 
-def try_own_tests(console: Console, course: Course) -> None:
-    """Warns of each graded test of the active `course` that crashes or fails.
+def try_own_tests(console: Console, course: Course, parts: Collection[str] = ()) -> None:
+    """Runs each graded test that the active `course` has for `parts`, by default for all parts.
 
-    It refuses nothing, because a course may test something that its solution lacks.
+    Raises:
+        UsageError: a test crashes or fails, and is not listed under `expected_failures`.
     """
     if course.path is None:
         return
     folder = course.folder.resolve()
-    tests = [test for file in course_files(LABS).values() for test in tests_in(file) if test.part and not test.skip]
+    files = [file for path, file in course_files(LABS).items() if is_among(path, parts)]
+    tests = [test for file in files for test in tests_in(file) if test.part and not test.skip]
     passed = 0
+    error_by_test = {}
     for test in tests:
         if package := _missing_package(folder, test.part):
             warn(console, f"your test {test.name} was not run, because there is no solution in {folder / package}")
@@ -52,8 +57,17 @@ def try_own_tests(console: Console, course: Course) -> None:
         with _run_once(test, _solution_of(folder, test.part)) as made:
             if made.status is Status.PASSED:
                 passed += 1
+            elif made.error is None:
+                warn(console, f"your test {test.name} skipped itself on the solution: {made.skipped}")
             else:
-                warn(console, _what_happened(test, made))
+                error_by_test[test.name] = _what_happened(test, made, made.error)
+    expected = course.instructor.value("expected_failures") or ()
+    names = ", ".join(f'"{name}"' for name in sorted({*expected, *error_by_test}))
+    stop_if_wrong(
+        [error for name, error in error_by_test.items() if name not in expected],
+        "nothing was handed out, because these tests do not pass on the solution; correct them, or, if they test "
+        f"something that the solution lacks, write `expected_failures = [{names}]` under [instructor] in {course.path}",
+    )
     if tests:
         say(console, f"your own tests that passed one run on the solution: {passed} of {len(tests)}")
 
@@ -82,10 +96,7 @@ def _run_once(test: GradedTest, solution: Path | None) -> Attempt:
         return execute(spec, test, during=lambda _: interrupts.limits(wall_s=_WALL_S))
 
 
-def _what_happened(test: GradedTest, made: Attempt) -> str:
-    error = made.error
-    if error is None:
-        return f"your test {test.name} skipped itself on the solution: {made.skipped}"
+def _what_happened(test: GradedTest, made: Attempt, error: BaseException) -> str:
     if made.status is Status.FAILED:
         outcome, reason = "failed", Verdict.of(error).text
     else:
@@ -94,6 +105,6 @@ def _what_happened(test: GradedTest, made: Attempt) -> str:
     place = relative(test.path) + (f":{frames[-1].lineno}" if frames else "")
     command = RunSpec(test.node_id, _SEED, made.run.options).command()
     return (
-        f"your test {test.name} {outcome} on the solution ({place}): "
-        f"{shortened(' '.join(reason.split()), _LONGEST_ERROR)}\n  to repeat the run: {command}"
+        f"{test.name} {outcome} ({place}): "
+        f"{shortened(' '.join(reason.split()), _LONGEST_ERROR)}\n    to repeat the run: {command}"
     )

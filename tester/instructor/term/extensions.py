@@ -6,6 +6,7 @@ from collections.abc import Iterator
 
 from rich.console import Console
 
+from tester.course.rules.arrival import Arrival
 from tester.course.rules.course_file import Course
 from tester.course.rules.course_rules import Rules
 from tester.course.rules.days_late import time_after
@@ -29,25 +30,33 @@ def extended_deadlines(course: Course, rules: Rules, part: str) -> Iterator[floa
         UsageError: a list or the results cannot be read.
     """
     due = rules.due[part].timestamp()
-    for allowance in (*_in_exceptions(course, rules, part), *_in_late_list(course, rules, part)):
+    for allowance in (*_in_lists(course, rules, part), *_in_results(course, part)):
         yield allowance.until or time_after(due, allowance.extension, rules.timezone)
 
 
-def _in_exceptions(course: Course, rules: Rules, part: str) -> list[Allowance]:
-    if path := exceptions_beside(course.path):
-        return extensions_in(path, rules, part)
-    results = course.instructor.place("results")
-    if results is None or not (results / FILE).exists():
-        return []
-    with open_store(results) as store:  # without the file, the exceptions that were last read still apply
-        return [by_part[part] for by_part in Facts.load(store).exceptions.values() if part in by_part]
-
-
-def _in_late_list(course: Course, rules: Rules, part: str) -> Iterator[Allowance]:
+def _in_lists(course: Course, rules: Rules, part: str) -> Iterator[Allowance]:
+    if exceptions := exceptions_beside(course.path):
+        yield from extensions_in(exceptions, rules, part)
     table = course.instructor
     path = table.value("submitted", [part]) or saved_list(Console(quiet=True), table.default("submitted", part))
-    if path is None or not path.exists():
+    if path is not None and path.exists():
+        for _, arrival, _ in next(read_late_lists(path, rules)).lines:
+            yield from _of_arrival(arrival)
+
+
+def _in_results(course: Course, part: str) -> Iterator[Allowance]:
+    """Yields the extensions that a grading has stored. They may come from lists that the course file does not name."""
+    results = course.instructor.place("results")
+    if results is None or not (results / FILE).exists():
         return
-    for _, arrival, _ in next(read_late_lists(path, rules)).lines:
-        yield Allowance(extension=arrival.extension, until=arrival.until)
-        yield Allowance(until=arrival.own_due)  # an extension that was granted in the course system
+    with open_store(results) as store:
+        facts = Facts.load(store)
+    yield from (by_part[part] for by_part in facts.exceptions.values() if part in by_part)
+    for works in facts.work.values():
+        if part in works:
+            yield from _of_arrival(works[part].arrival)
+
+
+def _of_arrival(arrival: Arrival) -> Iterator[Allowance]:
+    yield Allowance(extension=arrival.extension, until=arrival.until)
+    yield Allowance(until=arrival.own_due)  # an extension that was granted in the course system

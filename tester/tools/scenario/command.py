@@ -110,7 +110,7 @@ def scenario(
         check_writable(report)
     test_file = material_root() / _TEST_FILE
     if not test_file.is_file():
-        raise UsageError(f"{test_file} is missing; run `tester update --restore` in your lab")
+        raise UsageError(f"{test_file} is missing; copy it from a fresh copy of the lab")
 
     console = Console(stderr=report == STDOUT)
     arguments = RunSpec(f"{test_file}::test_scenario[{settings}]", parse_seed(seed), options).arguments()

@@ -10,16 +10,14 @@ from pathlib import Path
 import pytest
 
 from tester.course.rules.course_file import load_course
-from tester.course.update.students_wheel import wheel_of
 from tester.instructor.autograders.gradescope_zip import AutograderSettings, autograder_zip
 from tester.instructor.printing.pages import Pages
-from tester.instructor.release.release_rules import load_manifest
-from tester.instructor.release.students_tree import make_tree
 from tester.parts import LAB_PARTS
 from tests.harness.docs.answers import ANSWERS, answers_in, files_with_answers, plain, questions_in
 from tests.harness.docs.documents import DOCS, ROOT
 from tests.harness.own_pytest import run_tester
 from tests.harness.solutions import attempt, plant_mutant
+from tests.harness.students_labs import unpacked
 
 NAMES = [part.name.lower() for part in LAB_PARTS]
 
@@ -75,11 +73,6 @@ def test_the_test_of_a_moment_in_the_check_off_catches_the_mutant_of_its_answer(
 # ------------------------------------------------------------------ who receives the answers
 
 
-@pytest.fixture(scope="module")
-def lab() -> dict[str, bytes]:
-    return make_tree(load_manifest(ROOT))
-
-
 def members_of(archive: bytes) -> dict[str, bytes]:
     with zipfile.ZipFile(io.BytesIO(archive)) as opened:
         return {name: opened.read(name) for name in opened.namelist()}
@@ -94,13 +87,8 @@ def test_answers_are_found_in_markdown_and_in_html():
 
 
 @pytest.mark.slow
-def test_the_lab_has_no_answers(lab):
-    assert files_with_answers(lab) == []
-
-
-@pytest.mark.slow
-def test_the_students_wheel_has_no_answers(lab):
-    assert files_with_answers(members_of(wheel_of(lab).packed())) == []
+def test_the_lab_has_no_answers():
+    assert files_with_answers(unpacked().files) == []
 
 
 @pytest.mark.slow

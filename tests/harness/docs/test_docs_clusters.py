@@ -22,7 +22,7 @@ import pytest
 
 from tests.harness.docs.documents import DOCS, OWN, ROOT, Block, check, commands_of, of_kind, run, settings
 from tests.harness.solutions import plant_mutant
-from tests.harness.tester.instructor.release.a_tree import copy_bytecode
+from tests.harness.students_labs import copy_bytecode
 from tests.harness.waiting import eventually
 
 EXAMPLES = DOCS / "examples"

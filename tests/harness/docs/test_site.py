@@ -17,9 +17,10 @@ import pytest
 
 from tester.base.pages.document import chart_page
 from tester.base.pages.markup import Markup
+from tester.instructor.release.front_files import filled
 from tester.instructor.release.page_checks import leaks_in_pages
 from tester.instructor.release.release_rules import load_manifest
-from tester.instructor.release.students_tree import dead_links, front_page
+from tester.instructor.release.students_tree import dead_links
 from tests.harness.docs.answers import files_with_answers
 from tests.harness.docs.documents import DOCS, ROOT
 from tests.harness.pages import IN_LIGHT_AND_DARK, Page
@@ -165,7 +166,7 @@ def test_no_page_leads_students_to_a_solution_or_to_a_page_that_they_lack():
     manifest = load_manifest(ROOT)
     released = manifest.released()
     pages = {file: manifest.text(file) for file in released if file.endswith(".md")} | {
-        "README.md": front_page(manifest)
+        "README.md": filled(manifest, "README.md")
     }
     of_the_project = re.compile(r"make (?:demo|lab)\b|raftlab\.new|tester (?:demo|plant)")
 

@@ -12,10 +12,7 @@ from pathlib import Path
 import pytest
 
 from raftlab.find_python import examine
-from tester.course.update.changes import Release
-from tester.course.update.small_lab import small_lab
-from tester.course.update.write_tree import write_tree
-from tester.instructor.release.write_release import checked_tree
+from tester.instructor.release.release_rules import load_manifest
 from tests.harness.conftest import ROOT
 from tests.harness.docs.documents import blocks_of, commands_of
 from tests.harness.docs.pasting import paste
@@ -23,11 +20,12 @@ from tests.harness.own_pytest import outside_of_pytest, run_tester
 from tests.harness.raftlab.handout_0 import follow_handout_0
 from tests.harness.released.releases import check_out
 from tests.harness.report_reading import flattened
+from tests.harness.students_labs import students_lab
+from tests.harness.tester.course.handed_in import make_folder
 
 pytestmark = pytest.mark.slow
 
 UV = Path(sys.executable).with_name("uv")
-KINDS = ["course", "small"]
 
 
 def run(folder: Path, *command: str | Path, expected: int = 0, **added: str) -> str:
@@ -37,14 +35,8 @@ def run(folder: Path, *command: str | Path, expected: int = 0, **added: str) -> 
     return done.stdout + done.stderr
 
 
-@pytest.fixture(scope="module")
-def release():
-    return Release.of(checked_tree(ROOT))
-
-
-def make_lab(release, kind: str, folder: Path) -> Path:
-    write_tree((small_lab(release) if kind == "small" else release).with_marker(), folder)
-    return folder
+def clone(folder: Path) -> Path:
+    return make_folder(folder, {file: place.read_bytes() for file, place in load_manifest(ROOT).places.items()})
 
 
 @pytest.fixture(scope="module")
@@ -83,10 +75,9 @@ def hide_pth_files(lab: Path) -> None:
         file.unlink()
 
 
-@pytest.mark.parametrize("kind", KINDS)
 @pytest.mark.usefixtures("index")
-def test_a_newcomer_pastes_handout_0_into_zsh(release, kind, old, old_then_new, tmp_path):
-    lab = make_lab(release, kind, tmp_path / "C# and Raft" / "größe")
+def test_a_newcomer_pastes_handout_0_into_zsh(old, old_then_new, tmp_path):
+    lab = students_lab(tmp_path / "C# and Raft" / "größe")
     run(lab, old / "python3", "-m", "venv", "--without-pip", ".venv")  # a first try by hand
     set_up, failing, passing, _ = (
         [command.text for command in commands_of(block)]
@@ -103,20 +94,18 @@ def test_a_newcomer_pastes_handout_0_into_zsh(release, kind, old, old_then_new, 
     work = (lab / "raft/raft.py").read_bytes()
     assert run(lab, "python3", "install.py", "--quiet", PATH=old_then_new) == "", "nothing is installed again"
     assert (lab / "raft/raft.py").read_bytes() == work
-    if kind == "course":
-        hide_pth_files(lab)
     assert "10 of 10 points" in paste("zsh", [set_up[1], *passing], lab, variables)
 
 
-@pytest.mark.parametrize("kind", [*KINDS, "clone"])
-def test_with_only_python_3_9_two_lines_say_what_to_install(release, kind, old, tmp_path):
+@pytest.mark.parametrize("kind", ["lab", "clone"])
+def test_with_only_python_3_9_two_lines_say_what_to_install(kind, old, tmp_path):
     if sys.platform != "linux":
         pytest.skip("the set-up would find this Mac's newer Python in one of the usual folders")
     lab = tmp_path / "lab"
     if kind == "clone":
         folder, arguments = ROOT, ["-B", "-m", "raftlab.new", lab]
     else:
-        folder, arguments = make_lab(release, kind, lab), ["install.py"]
+        folder, arguments = students_lab(lab), ["install.py"]
     printed = run(folder, old / "python3", *arguments, expected=2, PATH=str(old), HOME=str(tmp_path))
     needed, remedy = printed.splitlines()
     assert "3.11 or newer" in needed
@@ -124,8 +113,8 @@ def test_with_only_python_3_9_two_lines_say_what_to_install(release, kind, old, 
     assert not (lab / ".venv").exists()
 
 
-def test_make_uses_the_python_that_it_is_told_to(release, old, old_then_new, tmp_path):
-    lab = make_lab(release, "course", tmp_path)
+def test_make_uses_the_python_that_it_is_told_to(old, old_then_new, tmp_path):
+    lab = students_lab(tmp_path)
     assert "3.11 or newer" in run(lab, "make", "2A", f"PYTHON={old / 'python3'}", expected=2, PATH=old_then_new)
     assert not (lab / ".venv").exists()
 
@@ -143,8 +132,8 @@ def test_make_finds_a_newer_python_and_repairs_what_homebrew_has_broken(old_then
 
 
 @pytest.mark.usefixtures("index")
-def test_without_pth_files_each_package_comes_from_the_lab_from_any_folder(release, tmp_path):
-    lab, python = make_lab(release, "course", tmp_path / "lab"), tmp_path / "lab/.venv/bin/python"
+def test_without_pth_files_each_package_comes_from_a_clone_from_any_folder(tmp_path):
+    lab, python = clone(tmp_path / "lab"), tmp_path / "lab/.venv/bin/python"
     run(lab, UV, "venv", "--python", sys.executable)
     run(lab, UV, "pip", "install", "--python", python, "-c", "constraints.txt", "-e", ".")
     run(lab, python.with_name("pytest"), "-m", "2A", "--collect-only", "-Werror::pytest.PytestAssertRewriteWarning")
@@ -161,10 +150,10 @@ def test_without_pth_files_each_package_comes_from_the_lab_from_any_folder(relea
     assert "run install.py" in run(tmp_path, moved / ".venv/bin/python", "-c", "import raft", expected=1)
 
 
-@pytest.mark.parametrize("kind", KINDS)
 @pytest.mark.usefixtures("index")
-def test_an_editor_on_the_folder_above_finds_the_students_own_files(release, kind, tmp_path):
-    lab, python = make_lab(release, kind, tmp_path / "lab"), tmp_path / "lab/.venv/bin/python"
+@pytest.mark.parametrize("write", [students_lab, clone])
+def test_an_editor_on_the_folder_above_finds_the_students_own_files(write, tmp_path):
+    lab, python = write(tmp_path / "lab"), tmp_path / "lab/.venv/bin/python"
     run(lab, UV, "venv", "--python", sys.executable)
     run(lab, UV, "pip", "install", "--python", python, "-c", "constraints.txt", "-e", ".")
     (lab / "raft/later.py").write_text("TERM = 0")
@@ -197,7 +186,7 @@ def test_an_update_and_the_set_up_mend_a_released_lab_that_icloud_has_broken(tmp
     assert "test_initial_election" in run(lab, *collect)
 
 
-def test_a_small_lab_without_its_wheel_says_so(release, tmp_path):
-    lab = make_lab(release, "small", tmp_path)
+def test_a_lab_without_its_wheel_says_so(tmp_path):
+    lab = students_lab(tmp_path)
     shutil.rmtree(lab / ".harness")
     assert ".harness" in run(lab, sys.executable, "install.py", expected=2)

@@ -11,8 +11,9 @@ from pathlib import Path
 import pytest
 
 import raftlab
+from tester.course.update.apply import write_lab
 from tests.harness.conftest import ROOT
-from tests.harness.tester.instructor.release.a_tree import students_tree
+from tests.harness.students_labs import copy_bytecode, unpacked
 
 ELECTION = ("-m", "2A", "-k", "test_initial_election", "-p", "no:cacheprovider", "--keep-no-failures", "--seed", "1")
 
@@ -26,10 +27,17 @@ def test_it(lab_run):
 """
 
 
+def tree_with_harness(folder: Path) -> Path:
+    """Writes starter code beside the source of the harness, as in a clone whose solution has been removed."""
+    write_lab(folder, unpacked())
+    copy_bytecode(folder)
+    return folder
+
+
 @pytest.fixture(scope="module")
 def skeleton(tmp_path_factory) -> Path:
     """A student's tree, in which nothing is written yet."""
-    return students_tree(tmp_path_factory.mktemp("student") / "tree")
+    return tree_with_harness(tmp_path_factory.mktemp("student") / "tree")
 
 
 def run(command: str, *arguments: str, cwd: Path, installed: Path = ROOT) -> str:
@@ -109,7 +117,7 @@ def test_pytest_rewrites_the_assertions_of_tests_and_not_those_of_the_lab(skelet
 
 @pytest.mark.slow
 def test_own_runs_are_looked_into_with_the_lab_of_the_tree_and_nobody_is_graded_with_it(tmp_path):
-    tree = students_tree(tmp_path / "tree")
+    tree = tree_with_harness(tmp_path / "tree")
     (tree / "tester" / "cli.py").write_text("def main():\n    print('the lab of the tree')\n")
     assert run("tester", "failures", cwd=tree) == "the lab of the tree\n"
     assert "Usage: tester grade" in run("tester", "grade", "--help", cwd=tree)
@@ -146,7 +154,7 @@ SCRATCH_COMMANDS = {
 @pytest.mark.slow
 @pytest.mark.parametrize(("command", "lab"), [*((name, "other") for name in SCRATCH_COMMANDS), ("check", "installed")])
 def test_a_file_with_the_name_of_a_standard_module_is_named_once_and_never_run(tmp_path, command, lab):
-    tree, words = students_tree(tmp_path / "tree"), SCRATCH_COMMANDS[command]
+    tree, words = tree_with_harness(tmp_path / "tree"), SCRATCH_COMMANDS[command]
     (tree / "queue").mkdir()
     for name in ("random.py", "queue/__init__.py", "notes.py"):
         (tree / name).write_text("raise SystemExit('a scratch file ran')")

@@ -17,7 +17,7 @@ from raftlab.leftovers import SOLUTIONS, leftovers_in
 from tester.base.material import MATERIAL, SIMULATOR_ONLY
 from tester.cli import COMMANDS
 from tester.instructor.release.release_rules import load_manifest
-from tester.instructor.release.tree_checks import leaks, secret_lines
+from tester.instructor.release.solution_lines import leaks, secret_lines
 from tester.parts import LAB_PACKAGES
 from tests.harness.conftest import ROOT
 from tests.harness.docs.documents import DOCS, blocks_of, check

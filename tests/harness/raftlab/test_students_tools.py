@@ -8,25 +8,20 @@ import re
 import shutil
 import subprocess
 import sys
-import tomllib
 from dataclasses import replace
 from pathlib import Path
 
 import pytest
-import tomli_w
 from typer.testing import CliRunner
 
 from tester.cli import app
-from tester.course.update.changes import Release
-from tester.course.update.small_lab import small_lab
-from tester.course.update.write_tree import write_tree
-from tester.instructor.release.write_release import checked_tree
+from tester.instructor.release.harness_wheel import with_wheel
 from tests.harness.conftest import ROOT
 from tests.harness.marks import weekly
 from tests.harness.own_pytest import outside_of_pytest
 from tests.harness.pythons import environment
 from tests.harness.raftlab.editor import debugged
-from tests.harness.updates import update_lab
+from tests.harness.students_labs import students_lab, unpacked, update_to
 
 pytestmark = pytest.mark.slow
 
@@ -40,15 +35,9 @@ def run(*command: str | Path, folder: Path, expected: int = 0) -> str:
     return done.stdout + done.stderr
 
 
-@pytest.fixture(scope="module")
-def release():
-    return Release.of(checked_tree(ROOT))
-
-
 @pytest.fixture
-def lab(release, tmp_path) -> Path:
-    write_tree(small_lab(release).with_marker(), tmp_path / "my lab")
-    return tmp_path / "my lab"
+def lab(tmp_path) -> Path:
+    return students_lab(tmp_path / "my lab")
 
 
 # ------------------------------------------------------------------ a debugger
@@ -144,16 +133,11 @@ def test_a_run_that_fails_meets_each_breakpoint_once(lab):
 # ------------------------------------------------------------------ linters and coverage
 
 
-@pytest.mark.parametrize("is_small", [True, False], ids=["small lab", "course's tree"])
-def test_a_fresh_lab_is_clean(release, tmp_path, is_small):
-    write_tree((small_lab(release) if is_small else release).with_marker(), tmp_path)
-    run(BIN / "ruff", "check", "--no-cache", folder=tmp_path)
-    run(BIN / "ruff", "format", "--check", "--no-cache", folder=tmp_path)
-    if is_small:
-        usual, of_root = (
-            run(BIN / "pytest", "--co", "-q", *it, folder=tmp_path).split("\n\n")[0] for it in ([], ["."])
-        )
-        assert usual == of_root
+def test_a_fresh_lab_is_clean(lab):
+    run(BIN / "ruff", "check", "--no-cache", folder=lab)
+    run(BIN / "ruff", "format", "--check", "--no-cache", folder=lab)
+    usual, of_root = (run(BIN / "pytest", "--co", "-q", *it, folder=lab).split("\n\n")[0] for it in ([], ["."]))
+    assert usual == of_root
 
 
 @pytest.mark.parametrize("version", ["", *weekly("3.15")], ids=["this", "newest"])
@@ -173,72 +157,52 @@ def test_coverage_has_the_lines_that_ran_and_no_others(lab, version):
 IS_CORRECTED = "from labrpc.errors import IS_CORRECTED"
 
 
-def update(lab: Path, release, monkeypatch: pytest.MonkeyPatch) -> None:
-    corrected = {**release.files, "labrpc/errors.py": release.files["labrpc/errors.py"] + b"IS_CORRECTED = True\n"}
-    monkeypatch.setattr(
-        "tester.instructor.release.lab_commands.release_for", lambda *_: replace(release, files=corrected)
-    )
-    update_lab(lab)
+def update(lab: Path) -> None:
+    files = unpacked().files
+    corrected = {**files, "labrpc/errors.py": files["labrpc/errors.py"] + b"IS_CORRECTED = True\n"}
+    update_to(lab, with_wheel(replace(unpacked(), files=corrected)))
 
 
-def with_setuptools(release):
-    """Returns a small lab as version 0.3.0 made it."""
-    lab = small_lab(release, has_setup=True)
-    settings = tomllib.loads(lab.files["pyproject.toml"].decode())
-    settings["project"]["dynamic"] = [settings["project"].pop("dependencies") and "dependencies"]
-    settings["build-system"] = {"requires": ["setuptools>=77"], "build-backend": "setuptools.build_meta"}
-    settings["tool"] = {"setuptools": {"packages": []}, "pytest": settings["tool"]["pytest"]}
-    return replace(lab, files={**lab.files, "pyproject.toml": tomli_w.dumps(settings).encode()})
-
-
-def written(release, folder: Path, is_old: bool, is_edited: bool) -> Path:
-    write_tree((with_setuptools if is_old else small_lab)(release).with_marker(), folder)
+def written(folder: Path, is_edited: bool) -> Path:
+    students_lab(folder)
     if is_edited:
         with (folder / "pyproject.toml").open("a") as file:
             file.write("\n[tool.mine]\nedited = true\n")
     return folder
 
 
-KINDS = pytest.mark.parametrize(
-    ("is_old", "is_edited"),
-    [(False, False), (False, True), (True, False), (True, True)],
-    ids=["new", "new and edited", "old", "old and edited"],
-)
+KINDS = pytest.mark.parametrize("is_edited", [False, True], ids=["untouched", "edited"])
 
 
 @KINDS
-def test_an_update_names_the_new_wheel_and_keeps_an_edit(release, tmp_path, monkeypatch, is_old, is_edited):
-    lab = written(release, tmp_path / "lab", is_old, is_edited)
-    update(lab, release, monkeypatch)
-    [wheel], keeps_setup = lab.glob(".harness/*.whl"), is_old and is_edited
-    assert (lab / "setup.py").exists() == (lab / "pyproject.toml.new").exists() == keeps_setup
-    assert (
-        re.findall(r"raftlab-.*\.whl", (lab / ("setup.py" if keeps_setup else "pyproject.toml")).read_text())[-1]
-        == wheel.name
-    )
-    assert ("edited = true" in (lab / "pyproject.toml").read_text()) == is_edited
+def test_an_update_names_the_new_wheel_and_keeps_an_edit(tmp_path, is_edited):
+    lab = written(tmp_path / "lab", is_edited)
+    update(lab)
+    [wheel], settings = lab.glob(".harness/*.whl"), (lab / "pyproject.toml").read_text()
+    assert {*re.findall(r"raftlab-.*\.whl", settings)} == {wheel.name}
+    assert ("edited = true" in settings) == is_edited
+    assert not (lab / "pyproject.toml.new").exists()
 
 
 @pytest.mark.weekly
 @KINDS
-def test_uv_runs_the_lab_after_an_update_and_in_a_partners_clone(release, tmp_path, monkeypatch, is_old, is_edited):
-    lab = written(release, tmp_path / "my lab", is_old, is_edited)
+def test_uv_runs_the_lab_after_an_update_and_in_a_partners_clone(tmp_path, is_edited):
+    lab = written(tmp_path / "my lab", is_edited)
     said = run(BIN / "uv", "run", "-v", "pytest", "-k", "test_initial_election", folder=lab, expected=1)
     assert "is-implemented" in said
     assert not re.search(r"/simple/(my-)?raftlab", said)
-    update(lab, release, monkeypatch)
+    update(lab)
     run(BIN / "uv", "run", "python", "-c", IS_CORRECTED, folder=lab)
     clone = shutil.copytree(lab, tmp_path / "clone", ignore=shutil.ignore_patterns(".venv", "*.egg-info"))
     shutil.rmtree(lab)
-    options = [] if is_old and is_edited else ["--locked"]
-    run(BIN / "uv", "run", *options, "python", "-c", IS_CORRECTED, folder=clone)
+    run(BIN / "uv", "run", "--locked", "python", "-c", IS_CORRECTED, folder=clone)
 
 
 @pytest.mark.weekly
 @KINDS
-def test_pip_installs_the_updated_lab_without_asking_for_its_name(release, tmp_path, monkeypatch, is_old, is_edited):
-    lab = written(release, tmp_path / "C# or 100%41" / "my lab", is_old, is_edited)
-    update(lab, release, monkeypatch)
+def test_pip_installs_the_updated_lab_without_asking_for_its_name(tmp_path, is_edited):
+    lab = written(tmp_path / "C# or 100%41" / "my lab", is_edited)
+    update(lab)
     run(BIN / "uv", "venv", folder=lab)
     python = lab / ".venv" / "bin" / "python"
     said = run(

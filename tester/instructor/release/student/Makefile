@@ -14,7 +14,7 @@ RUNS := 1
 
 ##@ Running the tests (add RUNS=20 to run each test with 20 different seeds)
 
-$(PARTS): setup ## Run the tests of one part, for example: make 2A
+$(PARTS): setup ## Run the tests of one part, for example: make @FIRST@
 	$(BIN)/pytest -m $@ --runs $(RUNS) -n auto
 
 all: setup ## Run the tests of all parts.

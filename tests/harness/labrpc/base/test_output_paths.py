@@ -72,7 +72,7 @@ READ_ANYWHERE = {
 NOT_MADE = {
     "kvraft backup --data", "kvraft bench compare new", "kvraft bench compare old", "kvraft put --file",
     "kvraft restore file", "kvraft scenario --upgrade-from", "tester check folder", "tester check-history file",
-    "tester classroom tree", "tester classroom50 tree", "tester github tree", "tester gradebook gradebook",
+    "tester classroom50 tree", "tester github tree", "tester gradebook gradebook",
     "tester restore lab", "tester update folder",
 }  # fmt: skip
 """These, and the options of `READ_ANYWHERE` in any command, name something that must exist."""
@@ -80,7 +80,7 @@ NOT_MADE = {
 NO_STREAMS = {
     "kvraft bench --data", "kvraft cluster --data", "kvraft scenario --keep", "kvraft serve --data",
     "tester classroom50 --out", "tester grade --out",
-    "tester handouts out", "tester new folder", "tester plant folder", "tester release --wheel", "tester release out",
+    "tester handouts out", "tester new folder", "tester plant folder", "tester release out",
     "tester similar --export",
 }  # fmt: skip
 """Folders that are made."""

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import contextlib
 import shutil
 from pathlib import Path
 
@@ -16,14 +17,16 @@ from tester.course.rules.course_rules import Rules
 from tester.course.submission.read_submission import take_folder
 from tester.engine import code_fingerprint, graded
 from tester.engine.attempt import attempt
+from tester.instructor.release.build_release import unpacked_release
 from tester.instructor.release.own_parts import files_of_own_parts
-from tester.instructor.release.write_release import checked_tree, write_release
+from tester.instructor.release.write_release import write_release
 from tester.parts import LAB_PACKAGES, LAB_PARTS, PACKAGES, PARTS
 from tests.harness.conftest import ROOT
 from tests.harness.courses import rules_in
 from tests.harness.docs.documents import run
 from tests.harness.docs.test_docs_clusters import checkout
-from tests.harness.updates import update_lab
+from tests.harness.own_pytest import run_tester
+from tests.harness.students_labs import files_in, update_lab
 
 CODE, TESTS, HANDOUT = "quorum/__init__.py", "tests/labs/test_7a_register.py", "docs/handouts/7a.md"
 
@@ -201,20 +204,19 @@ def test_a_part_that_cannot_be_released_safely_is_an_error(course, file, before,
         change(course / file, before, after)
     use_course(course / "course.toml")
     with pytest.raises(UsageError, match=complaint):
-        checked_tree(ROOT, load_course(course / "course.toml"))
+        unpacked_release(ROOT, load_course(course / "course.toml"))
 
 
 @pytest.mark.slow
-def test_an_update_renews_the_courses_part_or_leaves_it_alone(course):
+def test_an_update_renews_the_courses_part_and_needs_the_course(course):
     quiet, lab = Console(quiet=True), course / "lab"
     write_release(quiet, out=lab, force=False, git=False, course=load_course(course / "course.toml"))
-    before = {
-        file: (lab / file).read_bytes() for file in (CODE, TESTS, HANDOUT, "Makefile", "README.md", "release.json")
-    }
+    before = files_in(lab)
     change(course / TESTS, "range(1, 7)", "range(1, 8)")
 
-    update_lab(lab)
-    assert {file: (lab / file).read_bytes() for file in before} == before
+    with contextlib.chdir(lab):
+        code, printed = run_tester("update")
+    assert (code, "belongs to a course" in printed, files_in(lab)) == (2, True, before)
 
     update_lab(lab, course / "course.toml")
     assert (lab / TESTS).read_text() == (course / TESTS).read_text()

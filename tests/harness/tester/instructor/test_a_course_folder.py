@@ -96,7 +96,7 @@ def test_an_unusable_default_list_stops_only_the_short_command_for_the_class(nam
         "update lab --course course.toml",
         "update lab",
         "handouts --no-pdf",
-        "release --wheel wheels",
+        "release --force",
         "similar --grades grades",
         "gradebook --parts 7A",
         "github lab --parts 2A",

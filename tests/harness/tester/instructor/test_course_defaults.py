@@ -69,8 +69,8 @@ def meaning(line: str, course: str, path: str = "course.toml") -> tuple:
 @pytest.mark.parametrize(
     ("short", "rest"),
     [
-        ("release", "c/lab --git --wheel c/wheels"),
-        ("release other --no-git", "--wheel c/wheels"),
+        ("release", "c/lab --git"),
+        ("release other --no-git", ""),
         ("grade --parts 2A", f"c/2A.zip --hidden-seed-file c/secret --submitted c/late-2A.csv {COMMON}"),
         ("grade bo --parts 2B --seeds s --at-deadline", f"--teams c/teams.csv {COMMON}"),
         ("grade bo --parts 2A,2C --hidden-seed s --submitted l", COMMON),

@@ -26,7 +26,6 @@ main()
 
 INSTRUCTORS_TABLE = """
 [instructor]
-small_lab = true
 given_raft = true
 of = 100
 """

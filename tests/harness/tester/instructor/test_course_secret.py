@@ -10,9 +10,10 @@ from rich.console import Console
 
 from tester.course.rules.course_file import load_course
 from tester.course.rules.seeds import read_secret
-from tester.course.update.marker import MARKER, marker_of
+from tester.course.update.marker import MARKER
 from tester.instructor.course_secret import create_secret, keep_private
 from tests.harness.own_pytest import run_tester
+from tests.harness.students_labs import marker_text
 from tests.harness.tester.course.handed_in import make_folder
 
 SECRET = Path("secret")
@@ -83,7 +84,7 @@ def test_a_clone_is_told_to_fetch_the_secret(command):
 @pytest.mark.parametrize("lab", ["lab", "elsewhere"])
 @pytest.mark.parametrize(("files", "is_created"), [({"course.toml": b""}, False), ({}, True)])
 def test_a_lab_that_was_released_for_the_course_shows_that_there_is_a_secret(lab, files, is_created):
-    make_folder(Path(), {f"{lab}/{MARKER}": marker_of([], files).text()})
+    make_folder(Path(), {f"{lab}/{MARKER}": marker_text([], files)})
     create(lab=lab)
     assert SECRET.exists() == is_created
 

@@ -25,9 +25,9 @@ from tester.instructor.autograders.gradescope_zip import AutograderSettings, aut
 from tester.instructor.intake.read_download import take_all
 from tester.parts import LAB_PARTS, packages_of
 from tests.harness.conftest import ROOT
+from tests.harness.students_labs import copy_bytecode, install_harness, students_lab
 from tests.harness.tester.course.a_class import GIT
 from tests.harness.tester.course.handed_in import make_folder, make_tar, make_zip, submission
-from tests.harness.tester.instructor.release.a_tree import copy_bytecode, students_tree
 
 pytestmark = pytest.mark.slow
 
@@ -168,13 +168,13 @@ print([take_folder(folder, parts=[part]).digest for part, folder in folders])
 def test_gradescope_and_a_students_lab_choose_the_same_files_for_every_part(autograder, tmp_path):
     for part in PARTS:
         packings(part, tmp_path / part)
-    trees = ROOT, autograder / "source" / "raftlab", students_tree(tmp_path / "tree")
+    trees = ROOT, autograder / "source" / "raftlab", install_harness(students_lab(tmp_path / "lab"), tmp_path / "site")
     assert len({run_in(tree, "-c", DIGESTS, tmp_path, *PARTS) for tree in trees[:2]}) == 1
     assert len({run_in(tree, "-c", DIGESTS_OF_FOLDERS, tmp_path, *PARTS) for tree in trees}) == 1
 
 
 def test_check_grade_and_gradescope_give_the_same_points(autograder, tmp_path):
-    lab = make_folder(students_tree(tmp_path / "tree"), solved("3A"))
+    lab = make_folder(students_lab(tmp_path / "tree"), solved("3A"))
     said = run_in(lab, "-m", "tester", "check", "--parts", "3A", "--runs", "1", "--hand-in", "hand-in.zip")
     assert "85 of 85 points" in said
     assert own_files(submission(lab / "hand-in.zip").files) == solved("3A")

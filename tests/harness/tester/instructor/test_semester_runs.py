@@ -14,18 +14,19 @@ from tester.course.rules.course_file import load_course
 from tester.course.rules.run_counts import DEFAULT_RUNS
 from tester.course.rules.runs_sentence import runs_sentence
 from tester.course.runs.grades_database import Store
-from tester.course.update.marker import MARKER, default_runs_of, marker_of
+from tester.course.update.marker import MARKER, default_runs_of
 from tester.instructor.lists.archives import zipped
 from tester.instructor.platforms.github import push_check
 from tester.instructor.term.facts import stored_course
 from tests.harness.courses import rules_in
 from tests.harness.own_pytest import run_tester
+from tests.harness.students_labs import marker_text
 from tests.harness.tester.instructor.term.quick_commands import File, QuickCourse, stand_ins
 
 
 def marked_lab(folder: Path, *, is_old: bool) -> Path:
-    """Makes `folder` look like a small lab of today, or of version 0.7.0."""
-    marker = json.loads(marker_of(["raft"], {}).text())
+    """Makes `folder` look like a lab of today, or of version 0.7.0."""
+    marker = json.loads(marker_text(["raft"], {}))
     if is_old:
         del marker["default_runs"]
     (folder / "tests" / "labs").mkdir(parents=True, exist_ok=True)
@@ -118,12 +119,12 @@ def test_an_older_lab_keeps_20_runs_when_it_is_updated_or_released_again(tmp_pat
     Path("course.toml").write_text("")
     marked_lab(Path("lab"), is_old=True)
 
-    for command in ("update lab --restore", "update lab --course course.toml", "release other --course course.toml"):
+    for command in ("update lab --course course.toml", "release other --course course.toml"):
         code, printed = run_tester(*command.split())
 
         lab = Path(command.split()[1])
         assert (code, default_runs_of(lab)) == (0, 20), printed
-        assert ("each test runs 20 times" in printed) == ("--course" in command)
+        assert "each test runs 20 times" in printed
         assert "Each test runs 20 times" in (lab / "docs/handouts/2a.md").read_text()
 
 
@@ -144,7 +145,7 @@ def test_each_number_of_runs_is_given_with_its_source(tmp_path, rules, said):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("command", ["github", "classroom", "classroom50 --out out"])
+@pytest.mark.parametrize("command", ["github", "classroom50 --out out"])
 @pytest.mark.parametrize(("is_old", "said"), [(True, "3 times (set by the earlier"), (False, "4 times (raftlab's")])
 def test_an_autograder_for_github_names_its_runs(tmp_path, monkeypatch, command, is_old, said):
     monkeypatch.chdir(tmp_path)

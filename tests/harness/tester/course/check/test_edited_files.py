@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import os
 import shutil
 import subprocess
 import sys
@@ -11,9 +10,9 @@ from pathlib import Path
 import pytest
 
 from tester.course.check.edited_files import edited_files, edits_warning
-from tester.course.update.marker import MARKER, marker_of
+from tester.course.update.marker import MARKER
 from tests.harness.own_pytest import outside_of_pytest, run_tester
-from tests.harness.tester.instructor.release.a_tree import students_tree
+from tests.harness.students_labs import marker_text, students_lab
 
 TEST, RULES = "tests/labs/test_2a_election.py", Path("course.toml")
 GRADED = (
@@ -32,7 +31,7 @@ def lab(tmp_path, monkeypatch) -> Path:
     """A release in the current folder, whose files have one line each."""
     monkeypatch.chdir(tmp_path)
     files = dict.fromkeys((*GRADED, *OTHERS), b"released = 1\n")
-    for name, content in {**files, MARKER: marker_of(["raft"], files).text()}.items():
+    for name, content in {**files, MARKER: marker_text(["raft"], files)}.items():
         Path(name).parent.mkdir(parents=True, exist_ok=True)
         Path(name).write_bytes(content)
     return tmp_path
@@ -71,7 +70,7 @@ def test_a_lab_without_a_history_is_restored_from_a_fresh_copy(lab, monkeypatch,
     fresh = shutil.copytree(lab, tmp_path_factory.mktemp("fresh") / "lab")
     Path(TEST).write_text("edited = 1")
     assert (follow_the_advice(lab)[0], edited_files(lab)) == (2, [TEST])
-    monkeypatch.setattr("tester.course.update.current_release.LAB", fresh)
+    monkeypatch.chdir(fresh)
     assert (follow_the_advice(lab)[0], edited_files(lab)) == (0, [])
 
 
@@ -88,7 +87,7 @@ def test_one_command_undoes_all_edits_and_keeps_them_aside(lab, monkeypatch, her
 
 
 @pytest.mark.weekly
-def test_the_advice_for_a_small_lab_restores_its_test(tmp_path, monkeypatch):
+def test_the_advice_for_a_new_lab_restores_its_test(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     assert run_tester("new", "lab")[0] == 0
     Path("lab", TEST).unlink()
@@ -98,10 +97,9 @@ def test_the_advice_for_a_small_lab_restores_its_test(tmp_path, monkeypatch):
 @pytest.mark.slow
 @pytest.mark.parametrize(("code", "exit_code"), [("pass", 0), ("(", 2)], ids=["passes", "is broken"])
 def test_a_check_of_edited_tests_names_them_and_does_not_advise_to_hand_in(tmp_path, code, exit_code):
-    tree = students_tree(tmp_path / "tree")
+    tree = students_lab(tmp_path / "tree")
     (tree / TEST).write_text(f'from tester.parts import part\n@part("2A", points=60)\ndef test_it(lab_run): {code}')
     command = [sys.executable, "-m", "tester", "check", "--parts", "2A", "--runs", "1", "--hand-in", "hand-in.zip"]
-    variables = outside_of_pytest() | {"PYTHONPATH": os.fspath(tree)}
-    done = subprocess.run(command, cwd=tree, env=variables, capture_output=True, text=True, check=False)
+    done = subprocess.run(command, cwd=tree, env=outside_of_pytest(), capture_output=True, text=True, check=False)
     assert (done.returncode, f"{TEST} differs" in done.stderr) == (exit_code, True), done.stderr
     assert (TEST in done.stdout, "graded; submit it" in done.stdout) == (exit_code == 0, False)

@@ -15,11 +15,12 @@ from tester.course.rules.course_file import load_course
 from tester.course.rules.course_tests import check_course_tests
 from tester.course.rules.grading_options import suite_digest
 from tester.engine import code_fingerprint
-from tester.instructor.release.write_release import checked_tree, write_release
+from tester.instructor.release.build_release import unpacked_release
+from tester.instructor.release.write_release import write_release
 from tests.harness.conftest import ROOT
 from tests.harness.courses import rules_in
 from tests.harness.own_pytest import run_tester
-from tests.harness.updates import update_lab
+from tests.harness.students_labs import update_lab
 
 EXAMPLE = ROOT / "docs" / "examples" / "own_test"
 OURS, LABS_FILE, RULES = "tests/labs/test_2b_ours.py", "tests/labs/test_2b_log.py", Path("course.toml")
@@ -141,7 +142,7 @@ def test_a_changed_test_is_run_again():
 @pytest.mark.slow
 def test_a_secret_test_is_graded_but_not_released():
     write({OURS: f"{HEAD}@pytest.mark.secret\n{TEST}"})
-    released = checked_tree(ROOT, load_course(RULES))[OURS].decode()
+    released = unpacked_release(ROOT, load_course(RULES)).files[OURS].decode()
     assert ("def test_more" in released, '"test_more": ("2B", 7)' in released) == (False, True)
     assert rules_in(RULES).of_part("2B")[-1].is_secret
 
@@ -150,24 +151,17 @@ def test_a_secret_test_is_graded_but_not_released():
 def test_a_line_of_the_solution_is_not_released():
     write({OURS: f"{HEAD}{TEST}# prev_log_index = self.next_index[peer] - 1"})
     with pytest.raises(UsageError, match=r"test_2b_ours\.py:6 contains a line of the solution"):
-        checked_tree(ROOT, load_course(RULES))
+        unpacked_release(ROOT, load_course(RULES))
 
 
 @pytest.mark.weekly
-@pytest.mark.parametrize("kind", ["whole", "small"])
-def test_an_update_renews_own_tests_only_with_the_course(course, kind):
+def test_an_update_gives_a_lab_the_courses_tests_and_renews_them(course):
     lab, more = course / "lab", "tests/labs/test_2b_more.py"
-    if kind == "whole":
-        write_release(QUIET, out=lab, force=False, git=False, course=load_course(RULES))
-    else:
-        assert run_tester("new", "lab")[0] == 0
-        update_lab(lab, RULES)
-    Path(OURS).rename(more)
-
-    update_lab(lab)
-    assert ((lab / OURS).exists(), (lab / more).exists()) == (True, False)
+    assert run_tester("new", "lab")[0] == 0
+    update_lab(lab, RULES)
     assert OURS in json.loads((lab / "release.json").read_text())["files"]
 
+    Path(OURS).rename(more)
     update_lab(lab, RULES)
     assert ((lab / OURS).exists(), (lab / more).exists()) == (False, True)
 

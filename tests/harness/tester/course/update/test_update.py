@@ -16,7 +16,7 @@ from typer.testing import CliRunner
 from labrpc.errors import UsageError
 from tester.cli import app
 from tester.course.update.changes import Release
-from tester.course.update.marker import MARKER, marker_of
+from tester.course.update.marker import MARKER, marker_in
 from tester.course.update.released_copies import COPIES
 from tests.harness.verdicts import golden_error
 
@@ -39,11 +39,12 @@ FIRST = {
     "labrpc/network.py": "SPEED = 1\n",
     "labrpc/old/clock.py": "",
     "raft/raft.py": RAFT,
+    "tester/cli.py": "",
     "tester/parts.py": 'PARTS = {"2A": "elections", "4A": "the service"}\n',
     "tests/labs/test_2a_election.py": TEST,
     "tests/labs/test_4a_service.py": "def test_service(): ...\n",
 }
-"""A small lab."""
+"""A lab with the source of the harness, as version 0.10.0 made it by default."""
 
 NEXT = FIRST | {
     "docs/handouts/2a.md": "Elections, corrected.\n",
@@ -61,7 +62,11 @@ del NEXT["docs/old.md"], NEXT["labrpc/old/clock.py"]
 
 
 def release_of(files: Mapping[str, str]) -> Release:
-    return Release(("raft", "kvraft"), {file: text.encode() for file, text in files.items()})
+    return Release(("raft", "kvraft"), {file: text.encode() for file, text in files.items()}, parts=("2A", "4A"))
+
+
+def publish(monkeypatch: pytest.MonkeyPatch, release: Release) -> None:
+    monkeypatch.setattr("tester.instructor.release.update_command.checked_release", lambda *_: release)
 
 
 def write(folder: Path, files: Mapping[str, str]) -> None:
@@ -80,7 +85,7 @@ def contents(folder: Path) -> dict[str, str]:
 def tree(tmp_path) -> Path:
     """A student's tree of the first release, in which nothing is written yet."""
     write(tmp_path / "lab", FIRST)
-    (tmp_path / "lab" / MARKER).write_bytes(marker_of(("raft", "kvraft"), release_of(FIRST).files).text())
+    (tmp_path / "lab" / MARKER).write_bytes(release_of(FIRST).marker.text())
     return tmp_path / "lab"
 
 
@@ -88,7 +93,7 @@ def tree(tmp_path) -> Path:
 def newest(monkeypatch) -> Release:
     """The release that trees are updated to."""
     release = release_of(NEXT)
-    monkeypatch.setattr("tester.instructor.release.lab_commands.release_for", lambda *_: release)
+    publish(monkeypatch, release)
     return release
 
 
@@ -103,7 +108,7 @@ def update(tree: Path, *options: str) -> str:
 def test_a_tree_in_which_nothing_is_written_becomes_the_release(tree, newest):
     told = update(tree)
     after = contents(tree)
-    assert after.pop(MARKER) == marker_of(newest.student, newest.files).text().decode()
+    assert after.pop(MARKER) == newest.marker.text().decode()
     assert after == NEXT
     assert told.splitlines() == [
         "new      docs/handouts/2e.md",
@@ -120,11 +125,11 @@ def test_a_tree_in_which_nothing_is_written_becomes_the_release(tree, newest):
     ]
     assert not (tree / "labrpc" / "old").exists()
     assert [*(tree / ".raftlab").iterdir()] == [tree / COPIES]
-    assert "is up to date with the lab in" in update(tree)
+    assert "is up to date" in update(tree)
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("file", ["tests/labs/test_2a_election.py", "tests/labs/test_2e_slow.py", "labrpc/network.py"])
+@pytest.mark.parametrize("file", ["tests/labs/test_2a_election.py", "tests/labs/test_2e_slow.py"])
 def test_an_edit_can_be_undone_before_the_update_is_committed(tree, file):
     update(tree)
     write(tree, {file: "edited = 1"})
@@ -158,16 +163,13 @@ def test_what_the_student_wrote_stays(tree):
     assert "your raft/ lacks:\n  Raft.transfer  2E: let `to` lead\n" in told
 
 
-@pytest.mark.slow
-def test_skeletons_are_not_replaced_for_a_docstring_alone(tree, monkeypatch):
-    """In a course's repository that would be a conflict with each student's code."""
-    reworded = release_of(FIRST | {"raft/raft.py": RAFT.replace("Appends a", "Appends the")})
-    monkeypatch.setattr("tester.instructor.release.lab_commands.release_for", lambda *_: reworded)
+def test_untouched_starter_code_is_replaced_beside_the_students_work(tree, monkeypatch):
+    write(tree, {"kvraft/mine.py": "mine", "raft/raft.py": "mine"})
+    reworded = FIRST["kvraft/server.py"] + "# a better hint\n"
+    publish(monkeypatch, release_of(NEXT | {"kvraft/server.py": reworded}))
     update(tree)
-    assert (tree / "raft/raft.py").read_text() == RAFT
-    monkeypatch.setattr("tester.instructor.release.lab_commands.release_for", lambda *_: release_of(NEXT))
-    update(tree)
-    assert (tree / "raft/raft.py").read_text() == NEXT["raft/raft.py"]
+    after = contents(tree)
+    assert [after[file] for file in ("kvraft/server.py", "raft/raft.py")] == [reworded, "mine"]
 
 
 def test_an_edited_test_is_replaced_and_the_edits_are_kept_and_named(tree):
@@ -193,7 +195,7 @@ def test_edits_stay_in_place_where_the_release_changes_nothing(tree):
 @pytest.mark.slow
 def test_settings_that_were_changed_stay_with_the_new_ones_beside_them(tree, monkeypatch):
     newer = release_of(NEXT | {"Makefile": "all: test\n", "pyproject.toml": '[project]\nversion = "0.2.0"\n'})
-    monkeypatch.setattr("tester.instructor.release.lab_commands.release_for", lambda *_: newer)
+    publish(monkeypatch, newer)
     write(tree, {"Makefile": "all:\nmine:\n"})
     told = update(tree)
     after = contents(tree)
@@ -204,64 +206,38 @@ def test_settings_that_were_changed_stay_with_the_new_ones_beside_them(tree, mon
     assert "Makefile.new" not in update(tree), "it is said once"
 
 
-def test_packages_that_the_lab_needs_now_are_to_be_installed(tree, monkeypatch):
-    needs = release_of(NEXT | {"pyproject.toml": '[project]\nversion = "0.1.0"\ndependencies = ["rich", "attrs"]\n'})
-    monkeypatch.setattr("tester.instructor.release.lab_commands.release_for", lambda *_: needs)
-    assert "the lab needs more packages now; run: python3 install.py" in update(tree)
+def test_settings_that_cannot_install_the_harness_are_replaced_and_kept(tree, monkeypatch):
+    write(tree, {"pyproject.toml": (edited := FIRST["pyproject.toml"] + "[tool.mine]\n")})
+    settings = FIRST["pyproject.toml"].replace("rich", "raftlab @ .harness/raftlab-0.1.0+students.r0-py3-none-any.whl")
+    publish(monkeypatch, release_of(NEXT | {"pyproject.toml": settings}))
+    update(tree)
+    [kept] = (tree / "kept-edits").iterdir()
+    assert (contents(tree)["pyproject.toml"], contents(kept)) == (settings, {"pyproject.toml": edited})
 
 
-# ------------------------------------------------------------------ what a course left out
-
-
-@pytest.mark.slow
-def test_parts_that_a_course_left_out_stay_out_and_new_parts_come(tree):
-    for file in ("tests/labs/test_4a_service.py", "docs/handouts/4a.md"):
-        (tree / file).unlink()
-    told = update(tree)
-    after = contents(tree)
-    assert not [file for file in after if "4a" in file]
-    assert {"tests/labs/test_2e_slow.py", "docs/handouts/2e.md"} <= after.keys()
-    assert "your lab lacks (`tester update --restore` adds them):\n  part 4A\n" in told
-    assert "part 4A" in update(tree)
-    update(tree, "--restore")
-    assert "tests/labs/test_4a_service.py" in contents(tree)
-
-
-def test_parts_that_the_courses_release_never_had_stay_out(tree):
-    files = {file: text for file, text in FIRST.items() if "4a" not in file}
-    (tree / MARKER).write_bytes(marker_of(("raft", "kvraft"), release_of(files).files).text())
-    for file in FIRST.keys() - files:
+def test_deleted_files_come_back(tree):
+    deleted = "docs/handouts/2a.md", "labrpc/network.py", "tests/labs/test_4a_service.py"
+    for file in deleted:
         (tree / file).unlink()
     update(tree)
-    assert not [file for file in contents(tree) if "4a" in file]
+    assert contents(tree).keys() >= {*deleted}
 
 
-def test_from_the_courses_own_release_all_of_it_comes(tree, newest, monkeypatch):
-    """A course may hand out its parts one by one."""
-    (tree / "tests/labs/test_4a_service.py").unlink()
-    own = replace(newest, is_courses_own=True)
-    monkeypatch.setattr("tester.instructor.release.lab_commands.release_for", lambda *_: own)
+def test_a_lab_keeps_a_part_that_the_update_lacks(tree, monkeypatch):
+    files = {file: text for file, text in NEXT.items() if "4a" not in file}
+    publish(monkeypatch, replace(release_of(files), parts=("2A",)))
     update(tree)
-    assert "tests/labs/test_4a_service.py" in contents(tree)
+    assert {"tests/labs/test_4a_service.py", "docs/handouts/4a.md"} <= contents(tree).keys()
+    assert marker_in(tree).parts == ("2A", "4A")
 
 
-def test_a_page_that_was_deleted_stays_away_but_the_lab_is_made_whole(tree):
-    (tree / "docs/handouts/2a.md").unlink()
-    (tree / "labrpc/network.py").unlink()
-    told = update(tree)
-    assert "your lab lacks (`tester update --restore` adds them):\n  docs/handouts/2a.md\n" in told
-    assert (tree / "labrpc/network.py").read_text() == NEXT["labrpc/network.py"]
-
-
-@pytest.mark.slow
-def test_the_courses_rules_stay_and_it_says_if_they_name_a_test_that_is_gone(tree):
-    rules = "[test.test_initial_election]\npoints = 5\n"
-    marker = marker_of(("raft", "kvraft"), release_of(FIRST | {"course.toml": rules}).files)
-    write(tree, {"course.toml": rules, MARKER: marker.text().decode()})
-    assert "course" not in update(tree)
-    assert (tree / "course.toml").read_text() == rules
-    (tree / "course.toml").write_text("[test.test_first_election]\npoints = 5\n")
-    assert "there is no graded test test_first_election; " in update(tree)
+def test_a_courses_lab_is_not_updated_without_the_course(tree):
+    rules = {"course.toml": "runs = 1\n"}
+    write(tree, rules | {MARKER: release_of(FIRST | rules).marker.text().decode()})
+    before = contents(tree)
+    with pytest.raises(UsageError, match="belongs to a course"):
+        update(tree)
+    assert contents(tree) == before
 
 
 # ------------------------------------------------------------------ trees without release.json
@@ -352,7 +328,7 @@ def test_a_full_disk_leaves_the_tree_as_it_was(tree, monkeypatch):
 
     with monkeypatch.context() as disk:
         disk.setattr(Path, "write_bytes", full)
-        with pytest.raises(UsageError, match=r"cannot be updated: \[Errno 28\].*the update can be run again"):
+        with pytest.raises(UsageError, match=r"cannot be written: \[Errno 28\].*the command can be run again"):
             update(tree)
     assert contents(tree) == before
 
@@ -363,37 +339,6 @@ def test_a_folder_that_leads_elsewhere_is_not_written_to(tree, tmp_path):
     with pytest.raises(UsageError, match=r"labrpc, .* leads out of the lab, to .*; replace the link by a copy"):
         update(tree)
     assert (tmp_path / "shared" / "network.py").read_text() == FIRST["labrpc/network.py"]
-
-
-SETUPTOOLS = FIRST["pyproject.toml"] + '[build-system]\nbuild-backend = "setuptools.build_meta"\n'
-
-
-@pytest.fixture
-def tree_with_setup_py(tree) -> Path:
-    """A student's tree of a release that was built with setuptools."""
-    files = FIRST | {"pyproject.toml": SETUPTOOLS, "setup.py": "setup()\n"}
-    write(tree, files)
-    (tree / MARKER).write_bytes(marker_of(("raft", "kvraft"), release_of(files).files).text())
-    return tree
-
-
-@pytest.mark.slow
-def test_setup_py_goes_with_the_pyproject_that_needed_it(tree_with_setup_py):
-    update(tree_with_setup_py)
-    assert contents(tree_with_setup_py).keys() == {*NEXT, MARKER}
-
-
-@pytest.mark.slow
-def test_setup_py_stays_as_long_as_an_edited_pyproject_needs_it(tree_with_setup_py):
-    tree = tree_with_setup_py
-    write(tree, {"pyproject.toml": f"{SETUPTOOLS}[tool.mine]\n"})
-    for _ in range(2):
-        update(tree)
-        assert contents(tree)["setup.py"] == "setup()\n"
-
-    write(tree, {"pyproject.toml": contents(tree)["pyproject.toml.new"] + "[tool.mine]\n"})
-    update(tree)
-    assert contents(tree).keys() == {*NEXT, MARKER, "pyproject.toml.new"}
 
 
 def test_something_else_in_the_place_of_a_file_is_an_error(tree):
@@ -417,18 +362,12 @@ def test_only_students_trees_are_updated(tmp_path, tree):
 def test_a_newer_lab_replaces_an_older_one_but_not_the_reverse(tree, monkeypatch):
     def update_to(version: str) -> None:
         release = release_of(NEXT | {"pyproject.toml": f'[project]\nversion = "{version}"\n'})
-        monkeypatch.setattr("tester.instructor.release.lab_commands.release_for", lambda *_: release)
+        publish(monkeypatch, release)
         update(tree)
 
     update_to("0.9.0")
     update_to("0.10.0")
 
-    with pytest.raises(UsageError, match=r"has version 0\.10\.0 of the lab, but .* has the older version 0\.9\.0"):
+    with pytest.raises(UsageError, match=r"has version 0\.10\.0, but the update has the older version 0\.9\.0"):
         update_to("0.9.0")
     assert 'version = "0.10.0"' in contents(tree)["pyproject.toml"]
-
-
-def test_a_lab_cannot_update_itself(monkeypatch, tree):
-    monkeypatch.setattr("tester.course.update.update_tree.LAB", tree.resolve())
-    with pytest.raises(UsageError, match="cannot update itself: install a newer version of raftlab"):
-        update(tree)

@@ -22,9 +22,9 @@ from tester.course.runs.progress import GradingProgress
 from tester.course.runs.scores import score_submission
 from tester.course.update.changes import WORKFLOW
 from tests.harness.solutions import plant_mutant
+from tests.harness.students_labs import students_lab
 from tests.harness.tester.course.made_up import FAILED, PASSED, a_rule, outcomes, submission
 from tests.harness.tester.instructor.echo_course import echo_course
-from tests.harness.tester.instructor.release.a_tree import students_tree
 from tests.harness.verdicts import golden_error
 
 
@@ -58,7 +58,7 @@ def outputs(step):
 
 @pytest.mark.slow
 def test_a_push_gets_its_points(step):
-    tree = students_tree(step / "lab")
+    tree = students_lab(step / "lab")
     shutil.copytree(plant_mutant("double-vote", step / "work") / "raft", tree / "raft", dirs_exist_ok=True)
     command("github", tree, "--parts", "2A", "--runs", 1)
     *_, grade, show = yaml.safe_load((tree / WORKFLOW).read_text())["jobs"]["grade"]["steps"]
@@ -85,7 +85,7 @@ def test_a_push_gets_its_points(step):
 
 @pytest.mark.smoke("tester classroom50")
 def test_classroom50_gets_a_result_from_the_autograder(classroom50, monkeypatch):
-    tree = students_tree(classroom50 / "lab")
+    tree = students_lab(classroom50 / "lab")
     command("classroom50", tree, "--parts", "2A", "--runs", 1, "--out", "ds/autograders/lab2a")
     autograder = runpy.run_path("ds/autograders/lab2a/autograder.py")
     shutil.rmtree(tree / "raft")  # so that no run is needed

@@ -28,8 +28,8 @@ from tester.instructor.autograders.gradescope_zip import AutograderSettings, aut
 from tester.instructor.platforms.gradescope import days_late
 from tester.instructor.results.results_json import fault_json
 from tests.harness.conftest import ROOT
+from tests.harness.students_labs import copy_bytecode
 from tests.harness.tester.instructor.autograders.gradescope_format import assert_is_gradescope
-from tests.harness.tester.instructor.release.a_tree import copy_bytecode
 
 SECRET = "0123456789abcdef"
 CREATED, DUE = "2026-10-03T11:59:00+02:00", "2026-10-01T23:59:00+02:00"

@@ -11,6 +11,7 @@ from types import ModuleType
 
 import pytest
 
+from tester.course.update.changes import Release
 from tester.instructor.printing import command
 from tester.instructor.printing.pages import Pages, light
 from tester.instructor.printing.pdf_files import Printout, pdf_files, weasy_printer
@@ -80,7 +81,8 @@ def test_the_missing_extra_is_named_before_anything_is_written(tmp_path, monkeyp
 @pytest.mark.slow
 def test_a_handout_that_quotes_the_solution_is_not_printed(course, pages, monkeypatch):
     quoting = b"```python\n" + (ROOT / "kvraft" / "clerk.py").read_bytes() + b"```\n"
-    monkeypatch.setattr(command, "checked_tree", lambda *_: {**pages.tree, "docs/handouts/3a.md": quoting})
+    release = Release((), {**pages.tree, "docs/handouts/3a.md": quoting})
+    monkeypatch.setattr(command, "unpacked_release", lambda *_: release)
     code, printed = run_tester("handouts")
     assert (code, Path("handouts").exists()) == (2, False)
     assert re.search(r"3a\.html:\d+ contains a line of the solution", printed)

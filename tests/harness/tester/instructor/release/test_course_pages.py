@@ -10,9 +10,9 @@ import pytest
 from labrpc.errors import UsageError
 from tester.course.rules.course_file import load_course
 from tester.course.update.marker import marker_in
+from tester.instructor.release.build_release import unpacked_release
 from tester.instructor.release.course_pages import course_pages
 from tester.instructor.release.release_rules import load_manifest
-from tester.instructor.release.write_release import checked_tree
 from tests.harness.conftest import ROOT
 from tests.harness.own_pytest import run_tester
 from tests.harness.tester.course.handed_in import make_folder
@@ -66,19 +66,13 @@ def test_what_students_do_not_get_is_named(released):
     assert not contents & {b"private", (folder / "secret").read_bytes()}
 
 
-def test_an_update_without_the_course_keeps_its_words_and_names_its_new_pages(released, tmp_path, monkeypatch):
+def test_an_update_brings_new_pages_and_takes_back_withdrawn_ones(released, tmp_path, monkeypatch):
     monkeypatch.chdir(shutil.copytree(released[0], tmp_path / "course"))
-    before = handouts_in(Path("lab"))
     Path("docs/handouts/0-rules.md").write_text("# Rules\n\n[slides](../slides/1.pdf)\n")
     make_folder(Path(), {"docs/slides/1.pdf": b"%PDF"})
     Path("docs/handouts/2a.md").unlink()
 
-    printed = run_tester("update", "lab")[1]
-
-    assert handouts_in(Path("lab")) == before
-    assert "lacks your changes to docs/handouts/0-rules.md, docs/handouts/2a.md" in printed
-
-    run_tester("update", "lab", "--course", "course.toml")
+    run_tester("update", "lab")
 
     after = handouts_in(Path("lab"))
     assert b"[Rules](0-rules.md)" in after["0.md"]
@@ -92,10 +86,15 @@ def test_a_lab_does_not_pass_for_a_course_that_has_replaced_every_page(released)
 
 @pytest.mark.parametrize(
     ("content", "said"),
-    [((ROOT / "raft/raft.py").read_bytes(), "would reveal solution code"), (b"Pr\xfcfung", "is not UTF-8")],
-    ids=["solution", "latin-1"],
+    [
+        ((ROOT / "raft/raft.py").read_bytes(), "contains a line of the solution"),
+        (b"Pr\xfcfung", "is not UTF-8"),
+        (b"# Hints\n\n% the exam asks this\n", "look like comments"),
+        (b"# Hints\r\n\r\n- a list\r\n\r\n  %ask Bo\r\n", "look like comments"),
+    ],
+    ids=["solution", "latin-1", "a comment", "an indented comment"],
 )
 def test_a_bad_page_stops_the_release(tmp_path, content, said):
     make_folder(tmp_path, {"course.toml": b"", "docs/handouts/2a-hints.md": content})
     with pytest.raises(UsageError, match=said):
-        checked_tree(ROOT, load_course(tmp_path / "course.toml"))
+        unpacked_release(ROOT, load_course(tmp_path / "course.toml"))

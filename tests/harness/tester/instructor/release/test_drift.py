@@ -13,8 +13,8 @@ from typer.testing import CliRunner
 
 from tester.cli import app
 from tests.harness.conftest import ROOT
+from tests.harness.students_labs import install_harness
 from tests.harness.tester.course.handed_in import make_folder
-from tests.harness.tester.instructor.release.a_tree import copy_bytecode
 
 pytestmark = pytest.mark.slow
 
@@ -29,7 +29,7 @@ def command(line: str) -> str:
 
 
 def warnings() -> list[str]:
-    return [line for line in command("grade --parts 2A --dry-run").splitlines() if "tester update" in line]
+    return [line for line in command("grade --parts 2A --dry-run").splitlines() if "`tester grade`" in line]
 
 
 def edit(path: str, old: str, new: str) -> None:
@@ -57,7 +57,7 @@ def test_comments_handouts_and_tests_of_other_parts_are_no_drift():
     assert warnings() == []
 
 
-@pytest.mark.parametrize("path", [TESTS, "tests/conftest.py", "tester/parts.py", "tests/labs/test_2a_more.py"])
+@pytest.mark.parametrize("path", [TESTS, "tests/conftest.py", "tests/labs/test_2a_more.py"])
 def test_an_edit_in_the_lab_is_named_and_its_remedy_works(path):
     with Path("lab", path).open("a") as file:
         file.write("\ndef test_more(): ...\n")
@@ -66,15 +66,14 @@ def test_an_edit_in_the_lab_is_named_and_its_remedy_works(path):
     if path == TESTS:
         assert f"`tester grade` ignores the edits in {path}" in command("update lab")
     Path("lab", path).unlink()
-    command("update lab --restore")
+    command("update lab")
     assert warnings() == []
 
 
-def test_a_changed_rule_is_named_by_both_commands_until_the_lab_has_it():
+def test_a_changed_rule_is_named_until_the_lab_has_it():
     edit("course.toml", "runs = 1", "runs = 1\nlate.percent_per_day = 5")
     [warning] = warnings()
     assert "course.toml (late.percent_per_day); run `tester update lab --course course.toml" in warning
-    assert warning in command("update lab")
     assert "differs" not in command("update lab --course course.toml")
     assert warnings() == []
 
@@ -85,12 +84,11 @@ def test_a_students_workflow_follows_the_course():
     shutil.copytree("lab", "ann")
     command("github lab --parts 2B --force")
     command("update lab --course course.toml")
-    copy_bytecode(Path("lab"))
-    environment = {**os.environ, "PYTHONPATH": str(Path("lab").resolve())}
+    environment = {**os.environ, "PYTHONPATH": str(install_harness(Path("lab"), Path("site")).resolve())}
     subprocess.run([sys.executable, "-m", "tester", "update", "../ann"], cwd="lab", env=environment, check=True)
     assert "--parts 2B" in Path("ann", workflow).read_text()
     assert not Path("ann/kept-edits").exists()
-    command("update ann")
+    command("update ann --course course.toml")
     assert "--parts 2B" in Path("ann", workflow).read_text(), "a package without a workflow leaves hers alone"
 
 

@@ -23,9 +23,9 @@ from tester.instructor.printing.pdf_files import Printout
 from tester.instructor.release.file_texts import FileTexts
 from tester.instructor.release.own_files import check_own_files
 from tester.instructor.release.release_rules import load_manifest
-from tester.instructor.release.tree_checks import leaks, secret_lines
 from tests.harness.conftest import ROOT
 from tests.harness.own_pytest import run_tester
+from tests.harness.students_labs import files_in
 from tests.harness.tester.course.handed_in import make_folder
 from tests.harness.tester.instructor.echo_course import SOLUTION, TESTS
 
@@ -54,7 +54,7 @@ SECRET_TEST = """
 @part("7A", points=1)
 def test_more(solution_cluster):
     expected = len(Path(__file__).with_name("more.json").read_text())  # HUSH
-    assert solution_cluster("echo:Server", 1).client("echo:Client").ask() == expected, "wrong"
+    assert solution_cluster("echo:Server", 1).client("echo:Client").ask() == expected - 6, "wrong"
 """
 HANDED_OUT = {
     "course.toml": RULES,
@@ -100,9 +100,9 @@ def succeed(line: str) -> str:
 
 
 def readable(file: Path) -> bytes:
-    if file.suffix == ".whl":
-        with zipfile.ZipFile(file) as wheel:
-            return b"\n".join(map(wheel.read, wheel.namelist()))
+    if zipfile.is_zipfile(file):
+        with zipfile.ZipFile(file) as archive:
+            return b"\n".join(map(archive.read, archive.namelist()))
     content = file.read_bytes()
     if content.startswith(b"%PDF"):
         return subprocess.run(["pdftotext", file, "-"], capture_output=True, check=True).stdout
@@ -128,10 +128,10 @@ def test_no_private_text_reaches_students_or_git(course, monkeypatch):
     succeed("grade --workers 1 --allow-unsandboxed")
     succeed("gradebook --parts 7A")
     succeed("gradescope")
-    release = succeed("release --wheel wheels")
+    release = succeed("release")
     handouts = succeed("handouts")
 
-    check_only_public("lab/**/*", "wheels/*", "handouts/**/*", "handouts/*.pdf", "grades/submissions/ann/**/*")
+    check_only_public("lab/**/*", "handouts/**/*", "handouts/*.pdf", "grades/submissions/ann/**/*")
     assert tomllib.loads(Path("lab/course.toml").read_text()) == tomllib.loads(RULES)
     assert listed_in(release) == HANDED_OUT.keys()
     assert listed_in(handouts) == {path for path in HANDED_OUT if path.startswith("docs/")}
@@ -146,7 +146,7 @@ def test_no_private_text_reaches_students_or_git(course, monkeypatch):
 
 
 @pytest.mark.weekly
-def test_a_small_lab_has_no_private_text_no_later_part_and_no_raft_before_its_time(course):
+def test_a_lab_has_nothing_of_a_later_part(course):
     later_part = {
         "docs/handouts/7b.md": b"# HUSH\n\n[slides](../slides.txt)",
         "docs/handouts/2b-notes.md": b"# HUSH",
@@ -157,31 +157,17 @@ def test_a_small_lab_has_no_private_text_no_later_part_and_no_raft_before_its_ti
     }
     rules = """
         part.7B = {title = "later", packages = ["later"]}
-        part.2A.due = 2090-10-01T23:59:00Z
-        instructor = {small_lab = true, given_raft = true}
     """
     make_folder(Path(), later_part | {"course.toml": (RULES + rules).encode()})
     Path("docs/grading.md").write_text("# Ask us\n\n![a figure of another part](figures/raft_log.svg)")
 
-    release = succeed("release --wheel wheels")
+    release = succeed("release")
     succeed("handouts --no-pdf")
 
-    check_only_public("lab/**/*", "wheels/*", "handouts/**/*")
+    check_only_public("lab/**/*", "handouts/**/*")
     assert listed_in(release) == HANDED_OUT.keys()
     assert [path for path in later_part if re.search(f"students do not get.*{path}", release)] == []
-    solution_lines = secret_lines(load_manifest(ROOT))
-    given = {
-        str(file): readable(file) for file in (*Path("lab").rglob("*"), *Path("wheels").iterdir()) if file.is_file()
-    }
-    assert leaks(solution_lines, given) == []
     assert "is up to date" in succeed("update lab"), "what stays back is no difference from the course"
-
-    Path("course.toml").write_text(RULES + rules.replace("2090", "2020"))
-    succeed("release --force --wheel later-wheels")
-    check_only_public("lab/**/*", "later-wheels/*")
-    given = {file.as_posix(): readable(file) for file in Path("lab").rglob("*") if file.is_file()}
-    leaking_files = {leak.partition(":")[0] for leak in leaks(solution_lines, given)}
-    assert {Path(file).parent for file in leaking_files} == {Path("lab/given/raft")}
 
 
 @pytest.mark.weekly
@@ -189,18 +175,6 @@ def test_a_small_lab_has_no_private_text_no_later_part_and_no_raft_before_its_ti
 def test_no_private_text_is_in_the_real_pdf_files(course):
     succeed("handouts")
     check_only_public("handouts/*.pdf")
-
-
-@pytest.mark.weekly
-def test_the_wheel_of_an_edited_lab_is_cleaned_and_checked(course):
-    succeed("release")
-    make_folder(Path("lab"), {path: HANDED_OUT[path].encode() for path in ("course.toml", "docs/grading.md")})
-    succeed("release --wheel wheels")
-    check_only_public("wheels/*")
-
-    Path("lab/docs/handouts/2a.md").write_bytes(ANSWERS)
-    code, printed = run_tester("release", "--wheel", "wheels")
-    assert (code, "2a.md contains an answer" in printed) == (2, True)
 
 
 @pytest.mark.slow
@@ -219,12 +193,12 @@ def test_answers_and_solutions_are_recognised_in_any_wrapping(tmp_path):
     rules = tmp_path / "course.toml"
 
     with pytest.raises(UsageError) as refusal:
-        check_own_files(load_manifest(ROOT), load_course(None), files | questions)
+        check_own_files(load_manifest(ROOT), load_course(None), (), files | questions)
 
     [advice] = re.findall(r"`(publish = .*?)`", str(refusal.value))
     assert tomllib.loads(advice)["publish"] == sorted(files)
     rules.write_text(f"[instructor]\n{advice}")
-    check_own_files(load_manifest(ROOT), load_course(rules), files | questions)
+    check_own_files(load_manifest(ROOT), load_course(rules), (), files | questions)
 
 
 @pytest.mark.weekly
@@ -232,8 +206,8 @@ def test_an_instructor_can_publish_answers_and_solutions(course):
     files = {"docs/handouts/2a-answers.md": ANSWERS + b"\n````\n" + RAFT + b"````\n", "echo/consensus.py": RAFT}
     make_folder(Path(), files | {"course.toml": f"{RULES}instructor.publish = {[*files]}".encode()})
 
-    for line in ("release --wheel wheels", "handouts --no-pdf", "update lab --course course.toml"):
-        assert "2a-answers.md (contains raftlab's answers and solution code" in succeed(line)
+    for line in ("release", "handouts --no-pdf", "update lab --course course.toml"):
+        assert "2a-answers.md (listed under `publish`)" in succeed(line)
     assert Path("lab/echo/consensus.py").read_bytes() == RAFT
     assert "Answers for part 2A" in Path("handouts/2a-answers.html").read_text(encoding="utf-8")
 
@@ -242,34 +216,70 @@ def remarks_in(printed: str) -> dict[str, str]:
     return dict(re.findall(r"^  (\S+) \((.*)\)$", printed, re.MULTILINE))
 
 
+def leave_in_the_lab(what: str) -> str:
+    """Puts something private into the released lab, and returns its path there."""
+    own_solution, secret_test = Path("echo/__init__.py").read_bytes(), Path("tests/labs/test_7a_echo.py").read_bytes()
+    path, content = {
+        "an unknown solution": ("raft/raft.py", b"class Raft:\n    'raftlab does not know this'\n"),
+        "an editor's backup": ("raft/raft.py.orig", b"class Raft: ..."),
+        "a mutant": ("try/raft/log.py", (ROOT / "raft/log.py").read_bytes().replace(b"<=", b"<")),
+        "the course's solution": ("echo/__init__.py", own_solution),
+        "answers in a handout": ("docs/handouts/7a.md", ANSWERS),
+        "a hidden archive": (".backup/.old.zip", zipped({"a": RAFT})),
+        "a secret test": ("tests/labs/old.txt", secret_test),
+        "the full package": (".venv/lib/python3.12/site-packages/tester/instructor/cli.py", b""),
+    }[what]
+    make_folder(Path("lab"), {path: content})
+    return ".venv" if what == "the full package" else path
+
+
 @pytest.mark.slow
-def test_an_update_names_what_was_left_in_the_lab(course):
+@pytest.mark.parametrize(
+    "what",
+    [
+        "an unknown solution", "an editor's backup", "a mutant", "the course's solution", "answers in a handout",
+        "a hidden archive", "a secret test", "the full package",
+    ],
+)  # fmt: skip
+def test_a_lab_with_something_private_is_updated_only_on_purpose(course, what):
     succeed("release")
-    assert "may contain a solution" not in succeed("update lab --course course.toml")
-    left = {
-        "raft/raft.py": b"class Raft:\n    'a solution that raftlab does not know'\n",
-        "echo/__init__.py": Path("echo/__init__.py").read_bytes(),
-        "docs/handouts/7a.md": ANSWERS,
-        "backup/.old.zip": zipped({"a": RAFT, "b": Path("secret").read_bytes()}),
-        "notes.txt": b"ask Bo",
-        "env/pyvenv.cfg": b"",
-    }
-    make_folder(Path("lab"), left)
-    Path("docs/handouts/7a.md").write_text("# Echo\n")  # so the update moves the edited page to kept-edits
+    path = leave_in_the_lab(what)
+    Path("course.toml").write_text(RULES.replace("PUBLIC", "NEW"))
+    before = files_in("lab")
 
-    printed = succeed("update lab --course course.toml")
+    code, printed = run_tester("update", "lab", "--course", "course.toml")
 
-    [kept_page] = Path("lab").glob("kept-edits/*/docs/handouts/7a.md")
-    assert remarks_in(printed).items() >= {
-        ("raft/raft.py", "no copy of private text found; edited in lab"),
-        ("echo/__init__.py", "contains solution code; edited in lab"),
-        (kept_page.relative_to("lab").as_posix(), "contains raftlab's answers; added to lab"),
-        ("backup/.old.zip", "contains your secret and solution code; added to lab"),
-        ("notes.txt", "no copy of private text found; added to lab"),
-    }
-    assert re.search("may contain a solution.*echo/__init__.py, raft/raft.py", printed)
-    assert "not searched: env" in printed
-    assert Path("lab/raft/raft.py").read_bytes() == left["raft/raft.py"]
+    assert (code, f'publish = ["{path}"]' in printed, files_in("lab")) == (2, True, before), printed
+    Path("course.toml").write_text(f'{RULES}instructor.publish = ["{path}"]')
+    succeed("update lab --course course.toml")
+
+
+@pytest.mark.slow
+def test_a_solution_in_the_history_of_the_lab_is_found(course):
+    succeed("release --git")
+    git = "git -c user.name=a -c user.email=a@localhost"
+    steps = f"cp {ROOT}/raft/raft.py raft/ && {git} commit -qam oops && {git} revert --no-edit HEAD"
+    subprocess.run(steps, shell=True, cwd="lab", check=True, capture_output=True)
+    code, printed = run_tester("update", "lab")
+    assert (code, "has solution code in its history" in printed) == (2, True)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("fate", ["deleted", "made secret"])
+def test_a_withdrawn_test_leaves_no_copy(course, fate):
+    test = Path("tests/labs/test_7a_more.py")
+    imports = "import pytest\nfrom tester.testing import part\n"
+    test.write_text(imports + '@part("7A", points=1)\ndef test_it(lab_run): "HUSH"')
+    succeed("release")
+    make_folder(Path("lab"), {"tests/labs/__pycache__/test_7a_more.pyc": test.read_bytes()})
+    if fate == "deleted":
+        test.unlink()
+    else:
+        test.write_text(test.read_text().replace("@part", "@pytest.mark.secret\n@part"))
+
+    succeed("update lab")
+
+    check_only_public("lab/**/*")
 
 
 @pytest.mark.weekly
@@ -283,15 +293,11 @@ def test_an_update_names_what_was_left_in_the_lab(course):
 )
 def test_each_command_looks_at_the_folder_that_students_get(course, first, again, file):
     assert "more.txt" not in succeed(first)
+    Path(file).write_text("ask Bo")
+    assert "added to" in remarks_in(succeed(again))["more.txt"]
     Path(file).write_bytes(ANSWERS)
-    assert "private text: more.txt contains an answer" in succeed(again)
-
-
-@pytest.mark.weekly
-def test_the_wheel_of_a_lab_with_an_unknown_solution_gets_a_warning(course):
-    succeed("release")
-    Path("lab/raft/raft.py").write_text("class Raft:\n    pass\n")
-    assert "may contain a solution" in succeed("release --wheel wheels")
+    code, printed = run_tester(*again.split())
+    assert (code, "more.txt contains an answer" in printed) == (2, True)
 
 
 @pytest.mark.slow
@@ -303,11 +309,11 @@ def test_an_archive_with_a_secret_test_is_handed_out_only_on_purpose(course):
     assert (code, "contains the secret test test_more" in printed) == (2, True)
 
     Path("course.toml").write_text(f"{RULES}instructor.publish = ['docs/tests.zip']")
-    assert "contains a secret test" in remarks_in(succeed("release"))["docs/tests.zip"]
+    assert remarks_in(succeed("release"))["docs/tests.zip"] == "listed under `publish`"
 
 
 @pytest.mark.slow
-def test_a_copy_of_a_file_that_stays_back_is_named(course):
+def test_a_copy_of_a_file_that_stays_back_is_refused(course):
     originals = ("tests/labs/more.json", "docs/handouts/2a_rubric.md", "grades/class.csv", "course.toml")
     make_folder(Path(), {path: f"what only {path}\nis meant to have".encode() for path in originals[:-1]})
     copies = {f"{number}.zip": zipped({"a": Path(path).read_bytes()}) for number, path in enumerate(originals)}
@@ -315,8 +321,9 @@ def test_a_copy_of_a_file_that_stays_back_is_named(course):
     quotation = SECRET_TEST.splitlines()[-1]
     make_folder(Path("docs"), copies | {"handouts/7a-more.md": f"{links}\n{quotation}\n".encode()})
 
-    printed = succeed("release")
+    code, printed = run_tester("release")
 
+    assert code == 2
     for number, path in enumerate(originals):
         assert f"docs/{number}.zip contains a copy of your private file {path}" in printed
     assert "7a-more.md contains a line of a secret test" in printed
@@ -324,10 +331,9 @@ def test_a_copy_of_a_file_that_stays_back_is_named(course):
 
 @pytest.mark.slow
 def test_a_page_that_stays_back_for_its_spelling_is_named_with_the_right_one(course):
-    make_folder(Path("docs/handouts"), {"2B-notes.md": b"# Notes", "2b_tips.md": b"# Tips", "7a-x.md": b"% why"})
+    make_folder(Path("docs/handouts"), {"2B-notes.md": b"# Notes", "2b_tips.md": b"# Tips"})
     printed = succeed("release")
     assert re.findall(r"call it docs/handouts/(\S+)", printed) == ["2b-notes.md", "2a-rubric.md", "2b-tips.md"]
-    assert "`% why` in docs/handouts/7a-x.md" in printed
     assert not Path("lab/docs/handouts/2B-notes.md").exists()
 
 
@@ -335,7 +341,7 @@ def test_a_page_that_stays_back_for_its_spelling_is_named_with_the_right_one(cou
 def test_the_secret_is_recognised_in_an_archive(course):
     files = {"docs/all.zip": zipped({"a": Path("secret").read_bytes()})}
     with pytest.raises(UsageError, match="contain your secret"):
-        check_own_files(load_manifest(ROOT), load_course(Path("course.toml")), files)
+        check_own_files(load_manifest(ROOT), load_course(Path("course.toml")), (), files)
 
 
 @pytest.mark.parametrize(

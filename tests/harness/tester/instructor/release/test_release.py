@@ -13,19 +13,23 @@ import tomllib
 from collections.abc import Callable
 from pathlib import Path
 
+import msgspec
 import pytest
 from typer.testing import CliRunner
 
 from labrpc.errors import UsageError
 from tester.cli import app
 from tester.course.update.marker import MARKER
+from tester.course.update.released_copies import COPIES
 from tester.instructor import mutants
 from tester.instructor.release.release_rules import FILE, load_manifest
-from tester.instructor.release.skeleton import SUBSTANTIAL
+from tester.instructor.release.skeleton_files import starter_code
+from tester.instructor.release.solution_lines import SUBSTANTIAL, leaks, secret_lines
 from tester.instructor.release.students_pyproject import constraints, pyproject
-from tester.instructor.release.students_tree import make_tree, without_dead_links
-from tester.instructor.release.tree_checks import check_tree, leaks, mentions, missing_modules, secret_lines, strangers
+from tester.instructor.release.students_tree import whole_release, without_dead_links
 from tests.harness.conftest import ROOT
+from tests.harness.students_labs import files_in, plain_release, unpacked
+from tests.harness.tester.instructor.release.tree_checks import mentions, missing_modules, strangers
 from tests.harness.verdicts import golden
 
 OF_NO_BYTES = "e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855"
@@ -37,8 +41,8 @@ def manifest():
 
 
 @pytest.fixture(scope="module")
-def made(manifest):
-    return make_tree(manifest)
+def made():
+    return unpacked().files
 
 
 @pytest.fixture
@@ -190,69 +194,43 @@ def test_what_git_ignores_on_this_machine_is_no_part_of_the_project(project, man
         ('    "raft/log.py",\n', "", "does not say whether students get raft/log.py"),
         ('    "raft/rules.py",\n', '    "raft/rul*.p",\n', "no file matches raft/rul"),
         ('    "kvraft/rpc.py",\n', "", "does not say whether students get kvraft/rpc.py"),
-        ('left_out = ["FREE", "LONGEST_PAUSE"]', 'left_out = ["FREE"]', "whether students get LONGEST_PAUSE"),
-        ('given = ["StateMachine"]', 'given = ["StateMachine", "Counter"]', "Counter no longer exists"),
-        ('cut."RSM.submit"', 'cut."RSM.submitted"', "RSM.submitted no longer exists"),
         ("[absence]", "[absence]\nextra = 1", "unknown field `extra`"),
-        ("lines = [", 'lines = ["no such line at all, anywhere", ', "is no longer a line of the solution"),
         (
             "tables = [",
             'tables = ["tool.black", ',
             ("names the key tool.black, which no longer exists in pyproject.toml"),
         ),
         ("addopts_without = [", 'addopts_without = ["-q", ', "addopts in pyproject.toml no longer contain -q"),
-        ('[modules."kvraft/lock.py"]', '[modules."kvraft/locks.py"]', "under only one of `made` and `modules`"),
-        ('given = ["StateMachine"]', 'given = "StateMachine"', "expected `array`, got `str`"),
+        ("no_solution = [", "no_solution = [1, ", "expected `str`, got `int`"),
         ("tables =", "tables", "tester/instructor/release/release.toml is not TOML: "),
     ],
-    ids=range(14),
+    ids=range(9),
 )
 def test_a_release_toml_that_does_not_fit_is_an_error(project, before, after, complaint):
     change(project / FILE, before, after)
     with pytest.raises(UsageError, match=complaint):
-        check_tree(changed := load_manifest(project), make_tree(changed))
-
-
-@pytest.mark.slow
-def test_a_release_toml_from_the_time_of_setup_py_gives_the_same_tree(project, made):
-    change(project / FILE, "\n[files]", '\npackaged = ["tests/mutants/**"]\nnot_packaged = ["tester/x.py"]\n[files]')
-    change(project / FILE, '"LICENSE",', '"LICENSE", "setup.py",')
-    change(project / FILE, "tables = [", 'tables = ["tool.setuptools.packages.find", "tool.setuptools.package-data",')
-    change(project / FILE, "\nwithout = [", """\nwithout = ['tool.setuptools.package-data."kvraft.service"',""")
-    assert make_tree(load_manifest(project)) == made
-
-
-@pytest.mark.slow
-@pytest.mark.parametrize(
-    ("file", "before", "after", "complaint"),
-    [
-        ("raft/raft.py", "    def kill(", "    def transfer(self) -> None: ...\n\n    def kill(", "Raft.transfer"),
-        ("raft/raft.py", "def persist_bytes", "def state_bytes", "Raft.persist_bytes no longer exists"),
-        ("raft/raft.py", "        self.me = me\n", "        self.number = me\n", "'self.me = me' 0 times"),
-        ("kvraft/rpc.py", "class PutReply", "class PutAnswer", "PutReply no longer exists"),
-        ("kvraft/lock.py", 'FREE = ""', 'FREE = ""\nHELD = "held"', "whether students get HELD"),
-    ],
-    ids=["a new method", "another name", "another statement", "another message", "a new constant"],
-)
-def test_a_reference_that_has_moved_on_stops_the_release(project, file, before, after, complaint):
-    change(project / file, before, after)
-    with pytest.raises(UsageError, match=complaint):
-        make_tree(load_manifest(project))
+        whole_release(load_manifest(project))
 
 
 # ------------------------------------------------------------------ nothing of the solution
 
 
 @pytest.mark.slow
-def test_the_tree_is_what_it_must_be(manifest, tree):
-    check_tree(manifest, tree)
+def test_the_lab_is_complete_and_refers_to_nothing_that_it_lacks(manifest, made):
+    assert [*strangers(manifest, made), *mentions(manifest, made), *missing_modules(made)] == []
+
+
+@pytest.mark.slow
+def test_each_line_that_the_search_tolerates_is_still_in_a_solution(manifest):
+    strict = dataclasses.replace(manifest, absence=msgspec.structs.replace(manifest.absence, lines=[]))
+    assert secret_lines(strict).keys() >= {*manifest.absence.lines}
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize(
     ("file", "line"),
     [
-        ("docs/journal.md", "        if self.voted_for not in (None, args.candidate_id):  # 2"),
+        ("docs/glossary.md", "        if self.voted_for not in (None, args.candidate_id):  # 2"),
         ("labrpc/wire/codec.py", "# index = committed_index(self.match_index)"),
         ("tests/labs/test_2b_log.py", "x = sorted(match_index)[len(match_index) - majority(len(match_index))]"),
         ("kvraft/clerk.py", "    # one message may be lost on the way to a leader that is well"),
@@ -320,10 +298,6 @@ def test_a_stranger_and_what_is_lacking_are_found(manifest, tree):
     golden("\n".join(said))
     line = tree["kvraft/clerk.py"].split(b"from kvraft.rpc")[0].count(b"\n") + 1
     assert f"kvraft/clerk.py:{line} imports kvraft.rpc, which is not in the lab" in missing_modules(tree)
-    with pytest.raises(UsageError, match="nothing was released") as caught:
-        check_tree(manifest, tree)
-    for each in said:
-        assert each in str(caught.value)
 
 
 @pytest.mark.slow
@@ -413,7 +387,7 @@ def test_dependencies_are_ours_and_pinned_as_ours(tree):
     assert "pytester" in ours["tool"]["pytest"]["ini_options"]["addopts"]
     assert "optional-dependencies" not in made["project"]
     assert "pytester" not in made["tool"]["pytest"]["ini_options"]["addopts"]
-    assert made["tool"].keys() == {"hatch", "pytest", "mypy", "pyright", "ruff", "coverage"}
+    assert made["tool"].keys() == {"pytest", "mypy", "pyright", "ruff", "coverage"}
     pins = tree["constraints.txt"].decode().splitlines()[1:]
     assert set(pins) < set((ROOT / "constraints.txt").read_text().splitlines())
     names = {pin.partition("==")[0].lower() for pin in pins}
@@ -431,17 +405,13 @@ def test_toml_that_is_written_says_what_was_read():
     ours = (
         '[project]\nname = "ä \\"x\\""\nkeywords = ["a", "b"]\n[project.urls]\n"a b" = "c"\n[tool.pytest.ini_options]\n'
     )
-    ours += 'addopts = ["-q", "-x"]\n[tool.hatch.build]\nonly-include = ["a", "a.py", "b", "c.py"]\n'
-    ours += '[tool.hatch.build.targets.wheel]\ndev-mode-dirs = ["."]\nforce-include = {x = "y"}\n'
+    ours += 'addopts = ["-q", "-x"]\n'
     rules = {"tables": ["project", "tool"], "without": ["project.keywords"], "addopts_without": ["-x"]}
-    made = tomllib.loads(pyproject(ours, rules, ["a/x.py", "bc/x.py", "c.py"]))
+    made = tomllib.loads(pyproject(ours, rules))
     assert "docs" in made["tool"]["pytest"]["ini_options"].pop("norecursedirs")
     assert made == {
         "project": {"name": 'ä "x"', "urls": {"a b": "c"}},
-        "tool": {
-            "pytest": {"ini_options": {"addopts": ["-q"]}},
-            "hatch": {"build": {"only-include": ["a", "c.py"], "targets": {"wheel": {"dev-mode-dirs": ["."]}}}},
-        },
+        "tool": {"pytest": {"ini_options": {"addopts": ["-q"]}}},
     }
 
 
@@ -461,9 +431,9 @@ def test_what_only_an_older_python_needs_is_not_looked_for(monkeypatch):
 
 
 @pytest.fixture
-def ready_made(monkeypatch, manifest, tree):
+def ready_made(monkeypatch):
     """The command writes a tree that is already made, for tests that are not about its contents."""
-    monkeypatch.setattr("tester.instructor.release.write_release.checked_tree", lambda *_: tree)
+    monkeypatch.setattr("tester.instructor.release.write_release.checked_release", lambda *_: plain_release())
 
 
 def command_line(*arguments: str | Path):
@@ -471,17 +441,17 @@ def command_line(*arguments: str | Path):
 
 
 @pytest.mark.smoke("tester release")
-def test_the_command_says_what_it_made_and_what_to_do_next(tmp_path, manifest):
+def test_the_command_says_what_it_made_and_what_to_do_next(tmp_path):
     done = command_line(tmp_path / "lab")
     assert done.exit_code == 0, done.output
-    files = [path for path in (tmp_path / "lab").rglob("*") if path.is_file()]
+    files = {path for path in files_in(tmp_path / "lab") if path not in (MARKER, COPIES)}
     tests = sum(file.read_text().count("\ndef test_") for file in (ROOT / "tests" / "labs").glob("*.py"))
-    todo = sum(bool(cut.todo) for rules in manifest.modules.values() for cut in rules.cut.values())
+    todo = sum(source.count(b"raise NotImplementedError") for source in starter_code(ROOT).values())
     assert f"{len(files)} files, {todo} functions to write, {tests} graded tests" in done.output
     assert "make setup" in done.output
     marker = json.loads((tmp_path / "lab" / MARKER).read_text())
     assert marker["student"] == ["raft", "kvraft", "shardkv", "txnkv", "mapreduce"]
-    assert marker["files"].keys() == {path.relative_to(tmp_path / "lab").as_posix() for path in files} - {MARKER}
+    assert marker["files"].keys() == files
 
 
 @pytest.mark.weekly
@@ -502,14 +472,15 @@ def test_students_have_the_rules_of_their_course(tmp_path):
     assert command_line(tmp_path / "lab", "--force").exit_code == 0
 
 
-def test_what_is_there_already_is_not_written_over(tmp_path):
+@pytest.mark.slow
+def test_what_is_there_already_is_not_written_over(tmp_path, ready_made):
     out = tmp_path / "lab"
     out.mkdir()
     (out / "thesis.txt").write_text("all my work")
-    for options, complaint in (((), "is not empty"), (("--force",), "is not an earlier release")):
+    for options in ((), ("--force",)):
         done = command_line(out, *options)
         assert isinstance(done.exception, UsageError)
-        assert complaint in str(done.exception)
+        assert "neither empty nor an earlier release" in str(done.exception)
     assert [path.name for path in out.iterdir()] == ["thesis.txt"]
     assert "is not a folder" in str(command_line(out / "thesis.txt").exception)
 
@@ -536,10 +507,10 @@ def test_force_replaces_a_release_but_not_what_was_added_or_changed(tmp_path, re
     assert "docs/old.md in" in str(refused.exception)
     assert "changed after the release" in str(refused.exception)
     (out / "docs" / "old.md").unlink()
-    (out / "labrpc" / "errors.py").unlink()
+    (out / "tests" / "conftest.py").unlink()
     assert command_line(out, "--force").exit_code == 0
     assert (out / "mine.txt").read_text() == "notes"
-    assert (out / "labrpc" / "errors.py").exists()
+    assert (out / "tests" / "conftest.py").exists()
     (out / "raft" / "raft.py").write_text("a student's own")
     assert "raft/raft.py in" in str(command_line(out, "--force").exception)
     assert (out / "raft" / "raft.py").read_text() == "a student's own"
@@ -562,6 +533,27 @@ def test_a_full_disk_leaves_the_earlier_release(tmp_path, monkeypatch, ready_mad
 
 
 @pytest.mark.slow
+@pytest.mark.parametrize("moved", [0, 1, 40, -1], ids=["no file", "one file", "some files", "all but the marker"])
+def test_an_interrupted_release_can_be_repeated(tmp_path, monkeypatch, ready_made, moved):
+    assert command_line(tmp_path / "whole").exit_code == 0
+    whole = files_in(tmp_path / "whole")
+    steps, move = iter(range(moved % len(whole))), shutil.move
+
+    def move_until_killed(source, target):
+        if next(steps, None) is None:
+            dying.setattr(shutil, "rmtree", lambda *_, **__: None)  # a killed process does not tidy up
+            raise KeyboardInterrupt
+        move(source, target)
+
+    with monkeypatch.context() as dying:
+        dying.setattr(shutil, "move", move_until_killed)
+        assert command_line(tmp_path / "lab").exit_code != 0
+
+    assert command_line(tmp_path / "lab").exit_code == 0
+    assert files_in(tmp_path / "lab") == whole
+
+
+@pytest.mark.slow
 def test_files_of_an_older_release_go(tmp_path, ready_made):
     out = tmp_path / "lab"
     assert command_line(out).exit_code == 0
@@ -574,13 +566,14 @@ def test_files_of_an_older_release_go(tmp_path, ready_made):
     assert not (out / "old").exists()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("path", ["../outside.txt", "/etc/hostname", "raft/../../outside.txt"])
-def test_a_marker_cannot_have_other_files_removed(tmp_path, path):
+def test_a_marker_cannot_have_other_files_removed(tmp_path, path, ready_made):
     out = tmp_path / "lab"
     out.mkdir()
     (tmp_path / "outside.txt").write_text("")
     (out / MARKER).write_text(json.dumps({"format": "raftlab-release", "version": 1, "files": {path: OF_NO_BYTES}}))
-    assert "is not an earlier release" in str(command_line(out, "--force").exception)
+    assert "nor an earlier release" in str(command_line(out, "--force").exception)
     assert (tmp_path / "outside.txt").exists()
 
 
@@ -621,20 +614,17 @@ def test_of_what_lies_in_a_release_the_next_commits_only_its_own(tmp_path, git, 
     (out / "old.md").write_text("")
     git("add", "-A")
     git("-c", "user.name=a", "-c", "user.email=b", "commit", "-q", "-m", "an older release")
-    for file in ("raft/log.py", "kvraft/store.py"):  # the reference was tried there
-        shutil.copyfile(ROOT / file, out / file)
-    git("add", "raft/log.py")
+    leave(out, "notes.txt", "plan.txt")
+    git("add", "plan.txt")
     assert "committed as" in command_line(out, "--git", "--force").output
     assert git("show", "--format=", "--name-status").split() == ["D", "old.md", "M", MARKER]
-    assert git("status", "--porcelain").splitlines() == ["?? kvraft/store.py", "?? raft/log.py"]
+    assert git("status", "--porcelain").splitlines() == ["?? notes.txt", "?? plan.txt"]
 
 
 @pytest.mark.slow
 def test_a_tree_that_fails_its_checks_is_not_written(tmp_path, monkeypatch):
-    def leaking(manifest, course, **_):
-        return {**make_tree(manifest, course), "raft/raft.py": (ROOT / "raft" / "raft.py").read_bytes()}
-
-    monkeypatch.setattr("tester.instructor.release.write_release.make_tree", leaking)
+    leaking = {**starter_code(ROOT), "raft/raft.py": (ROOT / "raft" / "raft.py").read_bytes()}
+    monkeypatch.setattr("tester.instructor.release.students_tree.starter_code", lambda _: leaking)
     done = command_line(tmp_path / "lab")
     assert "contains a line of the solution" in str(done.exception)
     assert not (tmp_path / "lab").exists()

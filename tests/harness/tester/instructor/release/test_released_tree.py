@@ -25,7 +25,7 @@ from tests.harness.conftest import ROOT
 from tests.harness.own_pytest import outside_of_pytest
 from tests.harness.report_reading import flattened
 from tests.harness.solutions import attempt
-from tests.harness.tester.instructor.release.a_tree import copy_bytecode, students_tree
+from tests.harness.students_labs import install_harness, students_lab
 from tests.harness.verdicts import assert_breaks
 
 pytestmark = pytest.mark.slow
@@ -100,23 +100,24 @@ ELECTION = {
 
 @pytest.fixture(scope="module")
 def lab(tmp_path_factory) -> Path:
-    """The released tree."""
-    return students_tree(tmp_path_factory.mktemp("release") / "lab")
+    """The released lab. Its harness is installed in the folder `site` beside it."""
+    folder = students_lab(tmp_path_factory.mktemp("release") / "lab")
+    install_harness(folder, folder.with_name("site"))
+    return folder
 
 
 @pytest.fixture
 def own(lab, tmp_path) -> Path:
     """A copy of it, to write in, without what other tests have left there."""
     left = shutil.ignore_patterns("__pycache__", ".raftlab", ".pytest_cache", "results.xml")
-    copy = shutil.copytree(lab, tmp_path / "lab", ignore=left)
-    copy_bytecode(copy)
-    return copy
+    (tmp_path / "site").symlink_to(lab.with_name("site"))
+    return shutil.copytree(lab, tmp_path / "lab", ignore=left)
 
 
 def run(lab: Path, *command: str, check: bool = True) -> str:
-    """What a command prints that runs in the tree, with the tree's packages."""
+    """What a command prints that runs in the lab, with the students' harness."""
     kept = outside_of_pytest()
-    environment = {**kept, "PYTHONPATH": str(lab), "COLUMNS": "100", "TERM": "dumb"}
+    environment = {**kept, "PYTHONPATH": str(lab.with_name("site").resolve()), "COLUMNS": "100", "TERM": "dumb"}
     done = subprocess.run(
         [sys.executable, *command], cwd=lab, env=environment, capture_output=True, text=True, check=False
     )
@@ -189,23 +190,21 @@ def missing(lab: Path, test: str) -> tuple[str, str]:
 # ------------------------------------------------------------------ as it is
 
 
-def test_it_is_ruff_clean(lab):
-    for command in (["check"], ["format", "--check"]):
-        run(lab, "-m", "ruff", *command, "--no-cache", "--config", str(ROOT / "pyproject.toml"), ".")
 
 
 def test_all_of_it_can_be_imported(lab):
+    site = lab.with_name("site")
     modules = [
-        file.relative_to(lab).with_suffix("").as_posix().replace("/", ".").removesuffix(".__init__")
-        for package in ("raft", "kvraft", "labrpc", "tester")
-        for file in sorted((lab / package).rglob("*.py"))
+        file.relative_to(root).with_suffix("").as_posix().replace("/", ".").removesuffix(".__init__")
+        for root, package in ((lab, "raft"), (lab, "kvraft"), (site, "labrpc"), (site, "tester"))
+        for file in sorted((root / package).rglob("*.py"))
         if file.name != "__main__.py"
     ]
     assert len(modules) > 120
     text = run(
         lab, "-c", f"import importlib, tester\nfor m in {modules}: importlib.import_module(m)\nprint(tester.__file__)"
     )
-    assert text.strip() == str(lab / "tester" / "__init__.py")
+    assert text.strip() == str(site / "tester" / "__init__.py")
 
 
 def test_these_bodies_and_no_others_are_given(lab):
@@ -378,36 +377,6 @@ def test_with_the_reference_back_in_its_place_tests_pass(own):
     assert set(found.values()) == {("", "")}, found
 
 
-# ------------------------------------------------------------------ installing
-
-
-@pytest.mark.weekly
-def test_it_installs_into_a_fresh_environment(own, tmp_path):
-    """Offline: the packages that it needs are this environment's."""
-    subprocess.run([sys.executable, "-m", "venv", "--without-pip", str(tmp_path / "venv")], check=True)
-    python = tmp_path / "venv" / "bin" / "python"
-    [folder] = (tmp_path / "venv" / "lib").glob("python*/site-packages")
-    ours = [path for path in sys.path if path.endswith("site-packages")]
-    (folder / "lab-needs.pth").write_text("\n".join(ours) + "\n")
-    kept = outside_of_pytest("PYTHONPATH")
-    environment = {**kept, "PIP_NO_INDEX": "1", "PIP_DISABLE_PIP_VERSION_CHECK": "1"}
-
-    def do(*command: str | Path, expected: int = 0) -> str:
-        done = subprocess.run(command, cwd=own, env=environment, capture_output=True, text=True, check=False)
-        assert done.returncode == expected, done.stdout + done.stderr
-        return done.stdout + done.stderr
-
-    do(python, "-m", "pip", "install", "-q", "--no-deps", "--no-build-isolation", "-e", ".")
-    assert do(python, "-c", "import raft, tester; print(raft.__file__, tester.__file__)").split() == [
-        str(own / "raft" / "__init__.py"),
-        str(own / "tester" / "__init__.py"),
-    ]
-    assert "timeline" in do(tmp_path / "venv" / "bin" / "tester", "--help")
-    assert not (tmp_path / "venv" / "bin" / "kvraft").exists()
-    do(python, "-c", PYTEST, "-m", "2A", "-x", "-p", "no:cacheprovider", expected=1)
-    assert missing(own, "test_initial_election") == ("get_state", "2A")
-
-
 # ------------------------------------------------------------------ its README and its Makefile
 
 
@@ -441,10 +410,9 @@ def test_what_is_handed_in_as_the_readme_says_is_taken(own):
 
 
 def test_no_page_tells_of_commands_that_students_do_not_have(lab, helps):
-    known = {*helps, "new"}  # the students' wheel has that command
     for page in lab.rglob("*.md"):
         told = set(re.findall(r"(?:`|\$ |^    )tester ([a-z][a-z-]+)", page.read_text(encoding="utf-8"), re.MULTILINE))
-        assert told <= known, f"{page.relative_to(lab)}: {told - known}"
+        assert told <= helps.keys(), f"{page.relative_to(lab)}: {told - helps.keys()}"
 
 
 @pytest.mark.weekly

@@ -1,8 +1,9 @@
-"""The commands that hand out a course's own tests run them once, and warn of those that do not pass."""
+"""The commands that hand out a course's own tests run them once, and refuse those that do not pass."""
 
 from __future__ import annotations
 
 import io
+import re
 import shutil
 import subprocess
 import sys
@@ -11,11 +12,13 @@ from pathlib import Path
 import pytest
 from rich.console import Console
 
+from labrpc.errors import UsageError
 from tester.base.course_parts import use_course
 from tester.clusters import options
 from tester.course.rules.course_file import load_course
 from tester.instructor.release import trial_runs
 from tests.harness.own_pytest import run_tester
+from tests.harness.students_labs import files_in
 from tests.harness.tester.course.handed_in import make_folder
 from tests.harness.tester.instructor.echo_course import echo_course
 
@@ -60,33 +63,43 @@ def tried() -> str:
 @pytest.mark.parametrize(
     ("statement", "expected"),
     [
-        ("cluster.current_leader()", f"crashed on the solution {PLACE}: AttributeError: 'RaftCluster' object has no"),
-        ("sys.exit(3)", f"crashed on the solution {PLACE}: SystemExit: 3"),
-        ("assert cluster.one_leader() == 7, 'not server 7'", f"failed on the solution {PLACE}: not server 7"),
-        ("pytest.skip('no time')", "skipped itself on the solution: no time"),
+        ("cluster.current_leader()", f"crashed {PLACE}: AttributeError: 'RaftCluster' object has no"),
+        ("sys.exit(3)", f"crashed {PLACE}: SystemExit: 3"),
+        ("assert cluster.one_leader() == 7, 'not server 7'", f"failed {PLACE}: not server 7"),
     ],
-    ids=["a crash", "an exit", "a failure", "a skip"],
+    ids=["a crash", "an exit", "a failure"],
 )
-def test_a_secret_test_that_does_not_pass_is_named_with_its_error(statement, expected, monkeypatch):
+def test_a_secret_test_that_does_not_pass_is_refused_until_it_is_accepted(statement, expected, monkeypatch):
     monkeypatch.setattr(options, "shared_fork_server", pytest.fail)  # so no sandbox is needed
     add_test(statement)
-    printed = tried()
-    assert f"your test test_ours {expected}" in printed
-    assert "test_public" not in printed
-    assert "1 of 2" in printed
+    with pytest.raises(UsageError) as refusal:
+        tried()
+    assert f"test_ours {expected}" in str(refusal.value)
+    assert "test_public" not in str(refusal.value)
+
+    [advice] = re.findall(r"`(expected_failures = .*?)`", str(refusal.value))
+    Path("course.toml").write_text(f"[instructor]\n{advice}")
+    assert "1 of 2" in tried()
+
+
+def test_a_test_that_skips_itself_is_named():
+    add_test("pytest.skip('no time')")
+    assert "your test test_ours skipped itself on the solution: no time" in tried()
 
 
 def test_a_test_that_never_ends_is_stopped(monkeypatch):
     monkeypatch.setattr(trial_runs, "_WALL_S", 0.5)
     add_test("while True: cluster.sleep(1)")
-    assert "test_ours failed on the solution" in tried()
+    with pytest.raises(UsageError, match="test_ours failed"):
+        tried()
 
 
 def test_the_courses_own_raft_is_the_solution():
     add_test("cluster.one_leader()")
     assert "2 of 2" in tried()
     make_folder(Path(), {"raft/__init__.py": b"raise ValueError('our Raft')"})
-    assert "our Raft" in tried()
+    with pytest.raises(UsageError, match="our Raft"):
+        tried()
 
 
 def test_a_part_of_the_course_runs_on_its_package_if_there_is_one():
@@ -107,10 +120,12 @@ def test_what_a_test_prints_stays_out_of_an_archive_on_the_standard_output():
     assert b"printed later\n" not in done.stdout
 
 
-def test_each_command_warns_and_still_does_its_work():
+def test_each_command_refuses_before_it_writes():
+    add_test("cluster.one_leader()")
+    assert run_tester("release")[0] == 0
     add_test("cluster.current_leader()")
-    for line in ("release", "update lab --course course.toml", "gradescope"):
+    before = files_in(".")
+    for line in ("release other --course course.toml", "release --force", "update lab --course course.toml", "gradescope"):
         code, printed = run_tester(*line.split())
-        assert (code, printed.count("test_ours crashed")) == (0, 1), printed
-    assert Path("lab/tests/labs/test_2b_ours.py").exists()
-    assert Path("autograder.zip").exists()
+        assert (code, printed.count("test_ours crashed")) == (2, 1), printed
+    assert files_in(".") == before

@@ -1,38 +1,29 @@
-"""Students get neither the solution nor a secret test: not in their tree, their wheel, or the report of a grading."""
+"""Students get neither the solution nor a secret test: not in their lab, its wheel, or the report of a grading."""
 
 from __future__ import annotations
 
 import json
 import os
 import shutil
-import sys
-import zipfile
 from dataclasses import replace
 from pathlib import Path
 
 import pytest
-from rich.console import Console
 
 from labrpc.errors import UsageError
 from tester.base.course_parts import use_course
-from tester.course.rules.course_file import load_course
-from tester.course.update.marker import MARKER, marker_of, read_marker
-from tester.course.update.small_lab import whole_tree
-from tester.course.update.students_wheel import wheel_of
+from tester.instructor.release.harness_wheel import with_wheel
 from tester.instructor.release.secret_tests import without_secret_tests
-from tester.instructor.release.write_release import write_release
 from tests.harness.conftest import ROOT
 from tests.harness.docs.documents import run
+from tests.harness.students_labs import files_in, install_harness, unpacked
 from tests.harness.tester.base.test_course_parts import course as own_course  # noqa: F401
-from tests.harness.tester.instructor.release.a_tree import copy_bytecode
-from tests.harness.verdicts import golden_error
 
 TESTS = "tests/labs/test_7a_register.py"
 
 SECRET = """
 
 import pytest
-from tests.harness.verdicts import golden_error
 
 HUSH = 10_000
 
@@ -43,11 +34,6 @@ def test_patience(solution_cluster):
     cluster = solution_cluster("quorum:Replica", 3)
     cluster.sleep(HUSH)  # the verdict on a run that is too long quotes this line
 """
-
-
-def files_in(folder: Path) -> dict[str, bytes]:
-    files = (path for path in folder.rglob("*") if path.is_file() and "__pycache__" not in path.parts)
-    return {path.relative_to(folder).as_posix(): path.read_bytes() for path in files}
 
 
 def released(folder: Path, source: str) -> str:
@@ -61,7 +47,6 @@ def released(folder: Path, source: str) -> str:
 MIXED = '''\
 """More tests."""
 import pytest
-from tests.harness.verdicts import golden_error
 import json as hush_json, math
 from tester.parts import part
 
@@ -98,7 +83,7 @@ def test_a_secret_test_goes_with_all_that_only_it_uses_and_the_rest_keeps_its_li
     assert names["SECRET_TESTS"] == {"test_hidden": ("2A", 7)}
     assert not names.keys() & {"test_hidden", "leader", "pytest"}
     assert names["test_open"](None) > 3
-    assert text.splitlines()[22:27] == MIXED.splitlines()[22:27]
+    assert text.splitlines()[21:26] == MIXED.splitlines()[21:26]
 
 
 @pytest.mark.parametrize(
@@ -138,16 +123,14 @@ def test_a_part_needs_a_test_that_is_not_secret(own_course):  # noqa: F811
         without_secret_tests(own_course / TESTS)
 
 
-def test_a_corrected_tree_gives_a_wheel_of_another_version():
-    tree = {"pyproject.toml": (ROOT / "pyproject.toml").read_bytes(), "README.md": b"a"}
-    assert wheel_of(tree) == wheel_of(dict(reversed(tree.items())))
-    assert wheel_of(tree).name != wheel_of({**tree, "README.md": b"b"}).name
+@pytest.mark.slow
+def test_only_a_corrected_harness_gives_a_wheel_of_another_version():
+    def wheel_with(changed: dict[str, bytes]) -> dict[str, bytes]:
+        files = with_wheel(replace(unpacked(), files={**unpacked().files, **changed})).files
+        return {path: content for path, content in files.items() if path.endswith(".whl")}
 
-
-def test_a_tree_whose_lab_has_no_tester_new_is_to_be_updated_first(tmp_path):
-    (tmp_path / "release.json").write_bytes(marker_of((), {}).text())
-    with golden_error():
-        write_release(Console(), out=tmp_path, force=False, git=False, wheel=tmp_path / "dist")
+    assert wheel_with({"README.md": b"corrected"}) == wheel_with({})
+    assert wheel_with({"labrpc/errors.py": b"corrected"}).keys() != wheel_with({}).keys()
 
 
 # ------------------------------------------------------------------ a course, from the release to the grades
@@ -161,71 +144,28 @@ def do(folder: Path, command: str, *, lab: Path = ROOT, expected: int = 0) -> st
 
 @pytest.fixture(scope="module")
 def course(tmp_path_factory) -> Path:
-    """The worked example with a secret test that its rules name, released into lab/ and dist/."""
+    """The worked example with a secret test that its rules name, released into lab/."""
     folder: Path = shutil.copytree(ROOT / "docs/examples/own_part", tmp_path_factory.mktemp("secret") / "course")
     with (folder / TESTS).open("a") as file:
         file.write(SECRET)
     with (folder / "course.toml").open("a") as file:
         file.write('\n[test.test_patience]\npoints = 8\npolicy = "fraction"\n')
-    assert "not released: test_patience" in do(folder, "tester release lab --course course.toml --wheel dist")
+        file.write('[instructor]\nexpected_failures = ["test_patience"]\n')
+    assert "not released: test_patience" in do(folder, "tester release lab --course course.toml")
     return folder
 
 
 @pytest.mark.weekly
-def test_a_student_starts_from_the_wheel_and_is_told_of_secret_tests(course, tmp_path):
-    [wheel] = (course / "dist").iterdir()
-    with zipfile.ZipFile(wheel) as archive:
-        assert not [name for name in archive.namelist() if "instructor/" in name or "mutants/" in name]
-        assert not [name for name in archive.namelist() if b"HUSH" in archive.read(name)]
-    site, lab = tmp_path / "site", tmp_path / "lab"
-    do(tmp_path, f"{sys.executable} -m pip install -q --no-index --no-deps --no-compile --target site {wheel}")
-    copy_bytecode(site)
+def test_a_student_is_told_of_secret_tests(course, tmp_path):
+    lab = shutil.copytree(course / "lab", tmp_path / "lab")
+    site = install_harness(lab, tmp_path / "site")
+    assert not [name for name in files_in(site) if "instructor/" in name or "mutants/" in name]
+    assert not [name for name, content in (files_in(site) | files_in(lab)).items() if b"HUSH" in content]
 
-    do(tmp_path, "site/bin/tester new lab", lab=site)
-    small, whole = whole_tree(files_in(lab)), files_in(course / "lab")
-    # The wheel's marker lacks only the hashes that tell formatting from other changes.
-    assert small.pop(MARKER) == replace(read_marker(whole.pop(MARKER)), contents={}).text()
-    assert small == whole
-    (lab / TESTS).unlink()
-    assert TESTS in do(lab, "../site/bin/tester update", lab=site)
-
-    checked = do(lab, "../site/bin/tester check --parts 7A --runs 1 -n 1", lab=site, expected=1)
+    checked = do(lab, "tester check --parts 7A --runs 1 -n 1", lab=site, expected=1)
     assert "is not implemented yet" in checked
     assert "0 of 30 points" in checked
     assert "1 secret test counts too, for 8 more points" in checked
-
-
-@pytest.mark.weekly
-def test_an_earlier_release_is_packed_as_it_is_unless_it_now_has_secrets(course, tmp_path):
-    lab = shutil.copytree(course / "lab", tmp_path / "lab")
-    (lab / "notes.txt").write_text("not of the release")
-
-    def pack(rules: Path | None) -> None:
-        try:
-            write_release(
-                Console(), out=lab, force=False, git=False, course=load_course(rules), wheel=tmp_path / "dist"
-            )
-        finally:
-            use_course(None)
-
-    pack(None)
-    assert files_in(tmp_path / "dist") == files_in(course / "dist")
-
-    shutil.rmtree(tmp_path / "dist")
-    for file in ("quorum/__init__.py", TESTS):
-        shutil.copyfile(course / file, lab / file)
-    with pytest.raises(UsageError, match="give --course"):
-        pack(None)
-    with (lab / "README.md").open("a") as readme:
-        readme.write("".join((ROOT / "raft/log.py").read_text().splitlines(keepends=True)[:20]))
-    refused = do(tmp_path, f"tester release lab --course {course}/course.toml --wheel dist", expected=2)
-    for complaint in (
-        "solution (from raft/log.py",
-        "solution (from quorum/__init__.py",
-        "the secret test test_patience",
-    ):
-        assert complaint in refused
-    assert not (tmp_path / "dist").exists()
 
 
 @pytest.mark.slow

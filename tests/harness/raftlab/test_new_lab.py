@@ -13,38 +13,33 @@ from pathlib import Path
 from unittest.mock import Mock
 
 import pytest
-from packaging.version import Version
 
 from labrpc.errors import UsageError
 from raftlab import new
 from raftlab.labs import HARNESS, WHEELS, is_small_lab
-from tester.base.harness_version import harness_warning, version_in
-from tester.course.update.changes import Release
-from tester.course.update.small_lab import small_lab, whole_tree
-from tester.course.update.student_tree import read_tree
-from tester.course.update.write_tree import write_tree
-from tester.instructor.release.write_release import checked_tree
+from tester.base.harness_version import harness_warning
+from tester.course.update.apply import write_lab
+from tester.instructor.release.harness_wheel import with_wheel
 from tests.harness.docs.documents import ROOT, run
 from tests.harness.raftlab.handout_0 import follow_handout_0
 from tests.harness.report_reading import flattened
-from tests.harness.updates import update_lab
+from tests.harness.students_labs import files_in, plain_release, students_lab, unpacked, update_to
 
 
 @pytest.fixture(scope="module")
 def release():
-    return Release.of(checked_tree(ROOT))
+    return unpacked()
 
 
 @pytest.fixture(scope="module")
-def files(release):
-    return small_lab(release).with_marker()
+def files():
+    return plain_release().files
 
 
 @pytest.fixture
-def lab(files, tmp_path, monkeypatch) -> Path:
+def lab(tmp_path, monkeypatch) -> Path:
     monkeypatch.setenv("RAFTLAB_CHECKED", "")
-    write_tree(files, tmp_path / "lab")
-    return tmp_path / "lab"
+    return students_lab(tmp_path / "lab")
 
 
 @pytest.mark.slow
@@ -61,7 +56,7 @@ def test_it_has_few_files_and_no_harness(lab, files):
 def lab_of(release, folder: Path, file: str, old: bytes, changed: bytes) -> Path:
     content, count = re.subn(old, changed, release.files[file], count=1)
     assert count == 1
-    write_tree(small_lab(replace(release, files={**release.files, file: content})).with_marker(), folder)
+    write_lab(folder, with_wheel(replace(release, files={**release.files, file: content})))
     return folder
 
 
@@ -77,10 +72,9 @@ def lab_of(release, folder: Path, file: str, old: bytes, changed: bytes) -> Path
 def test_a_lab_of_another_harness_gets_a_warning_until_it_is_updated(release, lab, tmp_path, monkeypatch, change):
     other = lab_of(release, tmp_path / "other", *change)
     (other / "raft/raft.py").write_text("mine = True")
-    assert "`tester update`" in harness_warning(other)
+    assert "pip install" in harness_warning(other)
 
-    monkeypatch.setattr("tester.instructor.release.lab_commands.release_for", lambda *_: release)
-    update_lab(other)
+    update_to(other, plain_release())
 
     monkeypatch.setenv("RAFTLAB_CHECKED", "")
     assert harness_warning(other) == ""
@@ -90,12 +84,12 @@ def test_a_lab_of_another_harness_gets_a_warning_until_it_is_updated(release, la
 
 @pytest.mark.slow
 @pytest.mark.parametrize("lost", [WHEELS, "release.json"])
-def test_an_update_restores_what_a_copy_has_lost(release, lab, files, monkeypatch, lost):
+def test_an_update_restores_what_a_copy_has_lost(lab, lost):
+    files = files_in(lab)
     shutil.move(lab / lost, lab.parent)
     assert is_small_lab(lab)
-    monkeypatch.setattr("tester.instructor.release.lab_commands.release_for", lambda *_: release)
-    update_lab(lab)
-    assert {path.relative_to(lab).as_posix(): path.read_bytes() for path in lab.rglob("*") if path.is_file()} == files
+    update_to(lab, plain_release())
+    assert files_in(lab) == files
 
 
 @pytest.mark.slow
@@ -126,12 +120,11 @@ def test_versions_of_the_lab_and_the_harness_are_compared_as_numbers(release, tm
 
 
 @pytest.mark.slow
-def test_an_edited_pyproject_gets_the_new_version_with_the_new_wheel(release, lab, tmp_path, monkeypatch):
+def test_an_edited_pyproject_gets_the_new_version_with_the_new_wheel(release, lab, tmp_path):
     older, edit = lab_of_version(release, tmp_path / "older", "0.0.9"), b'[tool.mine]\nversion = "1"\n'
     (older / "pyproject.toml").write_bytes(edit + (older / "pyproject.toml").read_bytes())
-    monkeypatch.setattr("tester.instructor.release.lab_commands.release_for", lambda *_: release)
 
-    update_lab(older)
+    update_to(older, plain_release())
 
     assert (older / "pyproject.toml").read_bytes() == edit + (lab / "pyproject.toml").read_bytes()
     assert not (older / "pyproject.toml.new").exists()
@@ -153,11 +146,8 @@ def test_the_newer_wheel_counts_in_a_lab_that_was_copied_over_an_older_one(relea
     environment = Mock()
     monkeypatch.setattr(new, "run", lambda *_: "")
 
-    unpacked = whole_tree(read_tree(tmp_path / "lab", released=(), student=()).files)
     new._write_lab(tmp_path / "lab", environment)
 
-    assert version_in(unpacked) == Version("0.10.0")
-    assert [file for file in unpacked if file.endswith(".whl")] == []
     environment.pip_install.assert_called_with("--no-deps", str(newer_wheel))
 
 

@@ -20,8 +20,10 @@ from tester.course.rules.course_rules import LateRule, Rules, TestRule, rules_of
 from tester.course.rules.rounding import shown
 from tester.course.rules.run_counts import DEFAULT_RUNS
 from tester.engine.graded import graded_parts
+from tester.instructor.release.schedule import Assignment, long_time, schedule_of
+from tester.parts import PARTS
 
-__all__ = ["HANDOUTS", "as_markdown", "handout_of", "title_of", "with_headers"]
+__all__ = ["HANDOUTS", "as_markdown", "handout_of", "list_of_parts", "title_of", "with_headers"]
 
 HANDOUTS = "docs/handouts"
 _GENERAL = "0"
@@ -31,6 +33,7 @@ _HEADER = re.compile(r"^<!-- course -->\n.*?^<!-- end -->\n\n?", re.MULTILINE | 
 _TITLE = re.compile(r"\A\s*# (?P<title>.*)\n+")
 _NAME = re.compile(rf"{HANDOUTS}/(0|[0-9][a-z])[_.-][^/]*")
 _POINTS_OF_TEST = re.compile(r"^(?P<before>[-|] `(?P<name>test_\w+)` [(|] ?)[\d.]+(?P<unit> points?)?", re.MULTILINE)
+_TABLE_OF_PARTS = re.compile(r"^(?P<head>\| Part \|.*\n\|-.*\n)(?P<rows>(?:\| \[[0-9][A-Z]\].*\n)+)", re.MULTILINE)
 _POINTS_OF_PART = re.compile(r"^(?P<before>\| \[(?P<name>[0-9][A-Z])\].*\| )[\d.]+(?= \|$)", re.MULTILINE)
 
 
@@ -42,15 +45,24 @@ def with_headers(files: Mapping[str, bytes], course: Course, default_runs: int) 
     """
     if course.path is None and default_runs == DEFAULT_RUNS:  # the handouts describe these rules already
         return dict(files)
-    assigned = rules_of(course).parts
+    schedule = schedule_of(course)
     rules = rules_of(course, parts=graded_parts(), default_runs=default_runs)
     names = [file for file in sorted(files) if PurePosixPath(file).match(f"{HANDOUTS}/*.md")]
     pages = {file: _HEADER.sub("", files[file].decode(errors="replace").replace("\r\n", "\n")) for file in names}
     written = dict(files)
     for file, text in pages.items():
-        header = [*_header(file, pages, rules, assigned)]
-        written[file] = _with_header(_with_points(text, rules), header).encode()
+        header = [*_header(file, pages, rules, schedule)]
+        written[file] = _with_header(_with_points(_with_rows_of(schedule, text), rules), header).encode()
     return written
+
+
+def list_of_parts(schedule: Sequence[Assignment], folder: str) -> str:
+    """Returns a Markdown list of the parts with their dates. `folder` leads from the page to the handouts."""
+    lines = []
+    for assignment in schedule:
+        link = f"[Part {assignment.part}, {as_markdown(PARTS[assignment.part])}]({folder}{assignment.part.lower()}.md)"
+        lines.append(f"- {link}: {assignment.dates}" if assignment.dates else f"- {link}")
+    return "\n".join(lines)
 
 
 def handout_of(file: str) -> str:
@@ -86,6 +98,17 @@ def _with_header(text: str, paragraphs: Sequence[str]) -> str:
     return f"{head}<!-- course -->\n{quoted}<!-- end -->\n\n{rest}"
 
 
+def _with_rows_of(schedule: Sequence[Assignment], text: str) -> str:
+    """Leaves only the rows of the scheduled parts in the table of parts, and puts them in the schedule's order."""
+
+    def chosen_rows(table: re.Match[str]) -> str:
+        row_by_part = {row[3:5]: row for row in table["rows"].splitlines(keepends=True)}
+        rows = "".join(row_by_part.get(assignment.part, "") for assignment in schedule)
+        return table["head"] + rows if rows else ""
+
+    return _TABLE_OF_PARTS.sub(chosen_rows, text)
+
+
 def _with_points(text: str, rules: Rules) -> str:
     """Replaces the points in a handout's list or table of tests, and in the table of parts."""
     points = {rule.test: shown(rule.worth) for rule in rules.tests}
@@ -100,7 +123,7 @@ def _with_points(text: str, rules: Rules) -> str:
     return _POINTS_OF_PART.sub(replaced, _POINTS_OF_TEST.sub(replaced, text))
 
 
-def _header(file: str, pages: Mapping[str, str], rules: Rules, assigned: Sequence[str]) -> Iterator[str]:
+def _header(file: str, pages: Mapping[str, str], rules: Rules, schedule: Sequence[Assignment]) -> Iterator[str]:
     """Yields the paragraphs of the header of `file`. Only the main page of a handout gets more than the name."""
     if rules.name.strip():
         yield f"**{as_markdown(rules.name)}**"
@@ -108,10 +131,12 @@ def _header(file: str, pages: Mapping[str, str], rules: Rules, assigned: Sequenc
     if file != f"{HANDOUTS}/{part.lower()}.md":
         return
     if part == _GENERAL:
-        yield from _schedule(rules, assigned)
+        yield "Your course has these parts:"
+        yield list_of_parts(schedule, "")
+        yield from filter(None, [_lateness(rules.late, rules.slip_days)])
     elif part in rules.parts:
-        is_assigned = part in assigned
-        yield from _deadline(rules, part) if is_assigned else ["This part is not in your course's list of parts."]
+        assignment = next((assignment for assignment in schedule if assignment.part == part), None)
+        yield from _deadline(rules, assignment) if assignment else ["This part is not in your course's list of parts."]
         yield _scoring(rules, part, pages[file])
     if others := [_link(other, pages[other]) for other in pages if handout_of(other) == part and other != file]:
         yield f"Also read {listed(others)}."
@@ -122,25 +147,10 @@ def _link(file: str, text: str) -> str:
     return f"[{title_of(file, text)}]({quote(PurePosixPath(file).name)})"
 
 
-def _schedule(rules: Rules, assigned: Sequence[str]) -> Iterator[str]:
-    if dated := [part for part in assigned if part in rules.due]:
-        yield "\n".join(f"- Part {part} is due on {_date(rules, part)}." for part in dated)
-        yield from filter(None, [_lateness(rules.late, rules.slip_days)])
-    yield f"Your course grades {'part' if len(assigned) == 1 else 'parts'} {listed(assigned)}."
-
-
-def _deadline(rules: Rules, part: str) -> Iterator[str]:
-    due = f"**Due on {_date(rules, part)}.**" if part in rules.due else ""
+def _deadline(rules: Rules, assignment: Assignment) -> Iterator[str]:
+    due = f"**Due on {long_time(assignment.due)}.**" if assignment.due else ""
     if text := f"{due} {_lateness(rules.late, rules.slip_days)}".strip():
         yield text
-
-
-def _date(rules: Rules, part: str) -> str:
-    due = rules.due[part]
-    zone = rules.timezone.key.replace("_", " ") if rules.timezone else due.tzname()
-    if rules.timezone:
-        due = due.astimezone(rules.timezone)
-    return f"{due:%A}, {due.day} {due:%B %Y}, at {due:%H:%M} ({zone})"
 
 
 def _lateness(late: LateRule, slip_days: int | None) -> str:

@@ -12,7 +12,7 @@ from markdown_it import MarkdownIt
 from labrpc.errors import UsageError
 from tester.course.rules.course_file import load_course
 from tester.course.rules.run_counts import DEFAULT_RUNS
-from tester.course.update.handout_headers import as_markdown, with_headers
+from tester.instructor.release.handout_headers import as_markdown, with_headers
 from tester.parts import LAB_PARTS
 from tests.harness.conftest import ROOT
 from tests.harness.courses import rules_in
@@ -29,6 +29,7 @@ late = {percent_per_day = 10, most_percent = 50, grace_hours = 1, slip_days = 3}
 part.2B = {due = 2030-11-15T12:00:00, runs = 1, notice = "Start early."}
 test.test_idle = {policy = "fraction", points = 1}
 """
+ALL_PARTS = f"parts = {[part.name for part in LAB_PARTS]}\n"
 
 
 @pytest.fixture
@@ -49,7 +50,7 @@ def test_the_headers(pages):
 
 @pytest.mark.slow
 def test_only_the_header_is_added_to_a_page_with_the_default_points(pages):
-    for name, text in pages('name = "Systems"').items():
+    for name, text in pages(f'{ALL_PARTS}name = "Systems"').items():
         without = re.sub(r"<!-- course -->.*?<!-- end -->\n\n", "", text, count=1, flags=re.DOTALL)
         assert without.encode() == OURS[f"docs/handouts/{name}.md"] != text.encode()
 
@@ -57,7 +58,7 @@ def test_only_the_header_is_added_to_a_page_with_the_default_points(pages):
 @pytest.mark.slow
 def test_every_list_and_table_has_the_courses_points(pages):
     tests = rules_in(None, parts=[part.name for part in LAB_PARTS]).tests
-    written = pages("".join(f"test.{rule.test}.points = 2.5\n" for rule in tests))
+    written = pages(ALL_PARTS + "".join(f"test.{rule.test}.points = 2.5\n" for rule in tests))
     for rule in tests:
         assert re.search(rf"`{rule.test}` (\(2.5 points\)|\| 2.5 \|)", written[rule.part.lower()]), rule.test
     for part in LAB_PARTS:
@@ -68,7 +69,8 @@ def test_every_list_and_table_has_the_courses_points(pages):
 @pytest.mark.slow
 def test_a_page_that_was_copied_from_a_lab_gets_todays_header_and_points(pages):
     copies = {f"docs/handouts/{name}.md": text.encode() for name, text in pages(RULES).items()}
-    assert pages('name = "Next year"', copies) == pages('name = "Next year"')
+    next_year = 'name = "Next year"\nparts = ["2A", "2B"]'
+    assert pages(next_year, copies) == pages(next_year)
 
 
 @pytest.mark.parametrize(
