@@ -98,7 +98,8 @@ jobs:
           # shellcheck source=/dev/null
           source "$ACTIVATE"
           cd ../lab
+          echo 'timezone = "Europe/Berlin"' > ../course.toml
           code=0
-          tester check --parts 2A --runs 1 | tee "$RUNNER_TEMP/points.txt" || code=$?
+          tester check --course ../course.toml --parts 2A --runs 1 | tee "$RUNNER_TEMP/points.txt" || code=$?
           test "$code" = 1
           grep -E "\b[1-9][0-9]* of [0-9]+ points" "$RUNNER_TEMP/points.txt"

@@ -170,8 +170,6 @@ class CourseTable:
             return zoneinfo.ZoneInfo(name) if name else None
         except (zoneinfo.ZoneInfoNotFoundError, ValueError, OSError):
             known = sorted(zoneinfo.available_timezones())
-            if not known:
-                raise self.wrong(key, "needs the database of time zones: pip install tzdata") from None
             near = "".join(f"; did you mean {match}?" for match in difflib.get_close_matches(name, known, 1))
             raise self.wrong(key, f"is {name!r}, not a time zone such as America/New_York{near}") from None
 

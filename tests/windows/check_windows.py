@@ -5,6 +5,7 @@ import shutil
 import socket
 import subprocess
 import sys
+import zipfile
 from pathlib import Path
 from xml.etree import ElementTree
 
@@ -12,6 +13,7 @@ import pytest
 
 from tester.instructor.release.release_rules import load_manifest
 from tests.harness.tester.course.handed_in import make_folder
+from tests.harness.tester.instructor.echo_course import RULES, echo_course
 
 ROOT = Path(__file__).parents[2]
 WINE = ROOT / ".venv-windows" / "wine"
@@ -188,3 +190,19 @@ def test_one_command_sets_up_a_lab_and_repairs_it(clone, tmp_path, command):
 
     assert windows(lab, python, "install.py", "--quiet") == ""
     assert "not implemented yet" in windows(lab, r".venv\Scripts\pytest.exe", "-k", "test_initial_election", code=1)
+
+
+def test_a_student_hands_in_from_the_lab_of_a_course_with_a_time_zone(clone, tmp_path):
+    course = echo_course(tmp_path / "course")
+    (course / "course.toml").write_text(f'timezone = "Europe/Berlin"\n{RULES}')
+    lab = tmp_path / "lab"
+    release = [sys.executable, "-m", "tester", "release", lab, "--course", course / "course.toml"]
+    subprocess.run(release, cwd=clone, check=True)
+    shutil.copy(course / "class" / "ann" / "echo" / "__init__.py", lab / "echo")
+    windows(lab, WINE.with_name("python") / "python.exe", "install.py")
+
+    said = windows(lab, r".venv\Scripts\tester.exe", "check", "--parts", "7A", "--hand-in", "hand-in.zip")
+
+    assert "100 of 100 points" in said
+    with zipfile.ZipFile(lab / "hand-in.zip") as archive:
+        assert "echo/__init__.py" in archive.namelist()
