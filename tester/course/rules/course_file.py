@@ -16,6 +16,7 @@ from pathlib import Path
 from typing import Any
 
 from labrpc.errors import UsageError
+from raftlab.labs import PYTHON_VERSION, python_of
 from tester.base.course_parts import KEYS, Declarations, active_course, use_course
 from tester.base.course_table import INSTRUCTOR, CourseTable, suggestion
 from tester.course.rules.instructor_table import InstructorTable
@@ -78,6 +79,7 @@ class Course(Declarations):
 
     Attributes:
         parts: the list `parts`, or () if the file has none.
+        python: the key `python`, or "" if the file has none; see `python_for`.
         defaults: what the top of the file passes on to all parts.
         due: the due date of the parts that have none of their own.
         calendar: the dates that the key `start` supplies, by part.
@@ -87,6 +89,7 @@ class Course(Declarations):
 
     name: str
     parts: tuple[str, ...]
+    python: str
     defaults: Inherited
     timezone: zoneinfo.ZoneInfo | None
     due: datetime.datetime | None
@@ -109,6 +112,12 @@ class Course(Declarations):
     def where(self) -> str:
         """The beginning of a message about the file."""
         return "" if self.path is None else f"{self.path}: "
+
+    def python_for(self, lab: Path | None) -> str:
+        """Returns the version of Python that grades the work from `lab`, such as "3.12", or "" if it is unknown."""
+        if self.python or lab is None:
+            return self.python
+        return python_of(lab)
 
     def inherited_by(self, part: str, test: str) -> Inherited:
         of_part = replace(self.defaults, **self.of_part.get(part, _PartSettings()).overrides)
@@ -153,6 +162,7 @@ def course_from(declared: Declarations) -> Course:
         **vars(declared),
         name=top.text("name", ""),
         parts=top.names("parts", PARTS),
+        python=_read_python(top),
         defaults=Inherited(**_overrides_in(top)),
         timezone=timezone,
         due=top.date("due", timezone),
@@ -195,6 +205,15 @@ def _read_calendar(top: CourseTable, timezone: zoneinfo.ZoneInfo | None) -> dict
 def _read_raft_date(instructor: CourseTable, timezone: zoneinfo.ZoneInfo | None) -> datetime.datetime | None:
     is_flag = isinstance(instructor.value("given_raft"), bool)
     return None if is_flag else instructor.beginning("given_raft", timezone)
+
+
+def _read_python(top: CourseTable) -> str:
+    version = top.value("python")
+    if version is None:
+        return ""
+    if not isinstance(version, str) or not PYTHON_VERSION.fullmatch(version):
+        raise top.wrong("python", f'is {version!r}, not a version from "3.11" on, with two numbers and in quotes')
+    return version
 
 
 def _read_part(table: CourseTable, timezone: zoneinfo.ZoneInfo | None) -> _PartSettings:

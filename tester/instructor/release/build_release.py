@@ -11,6 +11,7 @@ from collections.abc import Collection
 from dataclasses import replace
 from pathlib import Path, PurePosixPath
 
+from labrpc.virtual.recorded_inbox import this_python
 from tester.base.material import SKELETON
 from tester.course.rules.course_file import NO_COURSE, Course
 from tester.course.rules.course_tests import check_course_tests
@@ -60,7 +61,14 @@ def unpacked_release(
     check_own_files(manifest, course, release.files, courses_files)
     raftlabs_files = {path: content for path, content in release.files.items() if path not in courses_files}
     stop_if_wrong(leaks(secret_lines(manifest), raftlabs_files), "nothing was released, since the lab has errors")
-    return _with_only(parts, release, manifest, course)
+    return replace(_with_only(parts, release, manifest, course), python=_python_of(course, earlier))
+
+
+def _python_of(course: Course, earlier: Marker | None) -> str:
+    """Returns the course's version of Python. Unless the course names one, it is that of the lab's first release."""
+    if course.path is None:
+        return ""
+    return course.python or (earlier and earlier.python) or this_python()
 
 
 def _with_only(parts: tuple[str, ...], release: Release, manifest: Manifest, course: Course) -> Release:
