@@ -3,6 +3,7 @@
     its Python is dead or too old, or its folder has moved --> make it anew --+
     a package is missing, or the lab asks for other ones ---------------------+--> install --> check --> .venv/ready
 
+It is also made anew if the course's Python is installed, and the environment has another version.
 Only what `venv` and installers create is ever deleted. This module runs on Python 3.9.
 """
 
@@ -17,8 +18,8 @@ import sys
 from collections.abc import Callable
 from pathlib import Path
 
-from raftlab.find_python import SetUpError, examine, find_python, output_of
-from raftlab.labs import WHEELS
+from raftlab.find_python import Python, SetUpError, examine, find_python, find_version, output_of
+from raftlab.labs import WHEELS, python_of
 
 __all__ = ["ACTIVATE", "ENVIRONMENT", "Environment", "run"]
 
@@ -53,7 +54,8 @@ class Environment:
     """The environment of the lab in `folder`.
 
     Args:
-        only_this_python: whether the environment must have the running Python's version.
+        only_this_python: whether the environment must have the running Python's version. Otherwise it gets the
+            course's version, if that is installed.
         for_demo: whether the demo's packages are enough. A complete environment is ready for the demo too, but an
             environment that was set up for the demo is not ready for anything else.
     """
@@ -120,13 +122,22 @@ class Environment:
         if python is None:
             return "its Python does not start"
         if not python.runs_the_lab or (self._only_this_python and python.version != sys.version_info[:2]):
-            return f"it has Python {python.version[0]}.{python.version[1]}"
+            return f"it has Python {python.short_version}"
+        if python.short_version != python_of(self._folder) and self._courses_python() is not None:
+            return f"it has Python {python.short_version}, which is not your course's version"
         if Path(python.prefix).resolve() != self.place.resolve():
             return "it is incomplete"
         # A link to `python3` leads to another version after an upgrade of the system.
         if os.name != "nt" and not any(self.place.glob(f"lib/python{python.version[0]}.{python.version[1]}*")):
             return "its Python was replaced"
         return ""
+
+    def _courses_python(self) -> Python | None:
+        """Returns the course's Python, or None if the lab records none, it is missing, or the user has chosen one."""
+        version = python_of(self._folder)
+        if not version or self._only_this_python:
+            return None
+        return find_version(version)
 
     def _why_programs_are_unfit(self) -> str:
         """Checks the programs of an environment whose Python works. If it lacks pip, as one from uv does, adds pip."""
@@ -141,7 +152,8 @@ class Environment:
         return ""
 
     def _make_anew(self, reason: str) -> None:
-        python = find_python(only_this=self._only_this_python)  # first, so that nothing is deleted in vain
+        # This comes first, so that nothing is deleted in vain.
+        python = self._courses_python() or find_python(only_this=self._only_this_python)
         if self.place.is_file():
             raise SetUpError(
                 f"cannot create the virtual environment, because {self.place} is a file; move it away, and run the "
@@ -150,7 +162,7 @@ class Environment:
         if os.name == "nt" and Path(sys.prefix).resolve() == self.place.resolve():
             raise SetUpError(f"cannot recreate {self.place} while it is active; run `deactivate` and try again")
         again = f" again, because {reason}" if os.path.lexists(self.place) else ""
-        print(f"setting up {self.place} with Python {python.version[0]}.{python.version[1]}{again}", flush=True)
+        print(f"setting up {self.place} with Python {python.short_version}{again}", flush=True)
         try:
             if self.place.is_symlink():  # what it leads to may serve other projects
                 self.place.unlink()

@@ -16,7 +16,7 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 from pathlib import Path
 
-__all__ = ["OLDEST", "Python", "SetUpError", "examine", "find_python", "output_of"]
+__all__ = ["OLDEST", "Python", "SetUpError", "examine", "find_python", "find_version", "output_of"]
 
 OLDEST = (3, 11)
 
@@ -66,6 +66,10 @@ class Python:
     version: tuple[int, int]
     is_cpython: bool
     has_ensurepip: bool
+
+    @property
+    def short_version(self) -> str:
+        return f"{self.version[0]}.{self.version[1]}"
 
     @property
     def runs_the_lab(self) -> bool:
@@ -118,6 +122,14 @@ def find_python(*, only_this: bool = False) -> Python:
         found += ", and no newer one was found"
         again = "run this again"
     raise SetUpError(f"{needed}, but {found}\ninstall one from https://www.python.org/downloads/{other}, then {again}")
+
+
+def find_version(version: str) -> Python | None:
+    """Returns the first Python that has `version`, such as "3.12", and can make an environment, or None."""
+    for python in filter(None, map(examine, _candidates(only_this=False))):
+        if python.short_version == version and python.runs_the_lab and python.has_ensurepip:
+            return python
+    return None
 
 
 def _candidates(only_this: bool) -> Iterator[str]:

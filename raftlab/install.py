@@ -15,9 +15,10 @@ from collections.abc import Iterator
 from pathlib import Path
 
 from raftlab.environment import ACTIVATE, Environment
-from raftlab.find_python import SetUpError
+from raftlab.find_python import SetUpError, examine
+from raftlab.labs import python_of
 
-__all__ = ["FIRST_TEST", "SET_UP", "add_python_option", "exit_at_errors", "main"]
+__all__ = ["FIRST_TEST", "SET_UP", "add_python_option", "exit_at_errors", "how_to_get", "main"]
 
 SET_UP = "py install.py" if os.name == "nt" else "python3 install.py"
 """The command that sets up a lab, in its folder."""
@@ -50,11 +51,26 @@ def main(folder: Path) -> None:
         if not environment.is_ready():
             environment.set_up(install)
     if not options.quiet:
+        _mention_other_python(environment, python_of(folder))
         quoted = f'"{folder}"' if os.name == "nt" else shlex.quote(str(folder))
         commands = [ACTIVATE] if Path.cwd().resolve() == folder else [f"cd {quoted}", ACTIVATE]
         print("the environment is ready; activate it in each new shell. Next:")
         for command in (*commands, "tester demo" if is_project else FIRST_TEST):
             print(f"  {command}")
+
+
+def how_to_get(version: str) -> str:
+    """Tells a student how to give the lab's environment the course's `version` of Python."""
+    return f"install Python {version} (for example with `uv python install {version}`), and run `{SET_UP}` again"
+
+
+def _mention_other_python(environment: Environment, version: str) -> None:
+    python = examine(environment.python) if version else None
+    if python is not None and python.short_version != version:
+        print(
+            f"your course grades with Python {version}, but this environment has {python.short_version}; to test your "
+            f"code as it is graded, {how_to_get(version)}"
+        )
 
 
 def _uv_installs(environment: Environment, arguments: list[str]) -> bool:
