@@ -34,7 +34,7 @@ END
     .venv/bin/python -m pip download -q --disable-pip-version-check -d "$dir/wheels" -c "$dir/constraints.txt" \
         --platform win_amd64 --python-version 3.12 --only-binary :all: \
         greenlet msgspec prometheus-client psutil pytest pytest-timeout pytest-xdist rich tomli-w colorama setuptools hatchling editables \
-        tzdata typer==0.20.0 click==8.1.8
+        ruff tzdata typer==0.20.0 click==8.1.8
     "$dir/wine" python -m pip --isolated install -q --no-index --no-deps --no-compile "$dir"/wheels/*.whl </dev/null 2>&1 | cat
     test -e "$dir/venv/Scripts/pytest.exe" && touch "$dir/ready"
 fi

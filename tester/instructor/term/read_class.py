@@ -16,7 +16,10 @@ from tester.course.rules.course_rules import Rules
 from tester.course.rules.days_late import time_after
 from tester.course.runs.allowances import Allowance
 from tester.course.runs.scores import score
-from tester.course.submission.submission import Submission
+from tester.course.submission.given_files import own_files
+from tester.course.submission.newer_python import why_too_new
+from tester.course.submission.read_submission import digest_of
+from tester.course.submission.submission import Refusal, Submission
 from tester.course.submission.submission_names import readable
 from tester.instructor.intake.identity import Identity, Spelling, identity_of, owner_of, spellings
 from tester.instructor.intake.late_list import LateList, due_of, read_late_lists
@@ -69,6 +72,8 @@ def read_class(
         UsageError: a submission does not exist, or a list is invalid, ambiguous or in conflict with the roster.
     """
     taken = _take_submissions(facts, request, rules, term, outcomes)
+    python = request.course.python_for(request.course.instructor.place("lab"))
+    taken = [_refused_if_too_new(item, rules.parts, python) for item in taken]
     if ignored := passed_over(request.submissions):
         warn(
             err,
@@ -84,6 +89,18 @@ def read_class(
     notes = [f"{plain(titles[key])}: {note}" for key, work in results.items() for note in work.notes]
     warn(err, *doubtful(taken), *dict.fromkeys(warnings), *notes)
     return download
+
+
+def _refused_if_too_new(taken: Taken, parts: Sequence[str], python: str) -> Taken:
+    """Refuses work that needs a newer version than `python`. It may have passed at home, so it gets no final 0."""
+    work = taken.result
+    if isinstance(work, Refusal):
+        return taken
+    reason = why_too_new(work, parts, python)
+    if not reason:
+        return taken
+    content = digest_of(own_files(work.files))  # by this hash, a repair stays in the place of the same upload
+    return replace(taken, result=Refusal(work.name, reason, work.original, handed_in=work.handed_in, content=content))
 
 
 def _without_unusable_list(
