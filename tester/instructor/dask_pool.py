@@ -25,6 +25,7 @@ from pathlib import Path
 from typing import Any, NamedTuple
 
 from labrpc.errors import UsageError
+from labrpc.virtual.recorded_inbox import this_python
 from tester.base.course_parts import VARIABLE, use_inherited_course
 from tester.base.material import LABS
 from tester.base.text import some
@@ -64,16 +65,22 @@ class _Answer(NamedTuple):
     changed: set[str]
 
 
-def do_task(task: Task, *, limits: Limits, suite: str, allow_unsandboxed: bool) -> _Answer:
+def do_task(task: Task, *, limits: Limits, suite: str, python: str, allow_unsandboxed: bool) -> _Answer:
     """Runs one job inside a Dask worker. Each Dask thread starts one worker process, and reuses it for later jobs.
 
     Args:
         suite: the digest of the tester and the tests, without their data, on the machine where the grading began.
+        python: the version of Python on that machine, such as "3.12".
 
     Raises:
-        UsageError: this machine has a different version of the tester or the tests, one of their Python files
-            changed during the job, or this machine cannot sandbox submissions.
+        UsageError: this machine has a different version of Python, the tester or the tests, one of their Python
+            files changed during the job, or this machine cannot sandbox submissions.
     """
+    if this_python() != python:
+        raise UsageError(
+            f"the Dask worker on {platform.node()} has Python {this_python()}, but this machine has {python}; start "
+            f"the worker with Python {python}"
+        )
     use_inherited_course()
     why_not = "" if allow_unsandboxed else grading_options.why_not_sandboxed()
     if why_not:
@@ -248,7 +255,13 @@ class DaskPool:
     async def _do(self, task: Task) -> Any:
         key = f"raftlab-{os.getpid()}-{next(self._numbers)}-{task.job.test}"
         future = self._client.submit(
-            do_task, task, limits=self._limits, suite=self._suite, allow_unsandboxed=self._allow_unsandboxed, key=key
+            do_task,
+            task,
+            limits=self._limits,
+            suite=self._suite,
+            python=this_python(),
+            allow_unsandboxed=self._allow_unsandboxed,
+            key=key,
         )
         try:
             return await future

@@ -99,18 +99,22 @@ def owners_in(names: Iterable[str], folder: str) -> dict[str, Owner]:
 _AUTOGRADER = '''\
 """Grades a submission as `tester check` does. Classroom 50 runs this in the student's repository."""
 
+import shutil
 import subprocess
 import sys
 import tempfile
 
 OPTIONS = {options}
 MINUTES = {minutes}
+VERSION = "{python}"
 
 
 def install(folder):
     """Installs the lab in a new environment; returns its Python."""
     python = folder + "/bin/python"
-    subprocess.run([sys.executable, "-I", "-m", "venv", folder], check=True)
+    # If the runner lacks the course's version of Python, `tester check` says so, and looks for newer code itself.
+    courses_python = shutil.which("python" + VERSION) if VERSION else None
+    subprocess.run([courses_python or sys.executable, "-I", "-m", "venv", folder], check=True)
     subprocess.run([python, "-I", "-m", "pip", "install", "-q", "-c", "constraints.txt", "-e", "."], check=True)
     return python
 
@@ -138,5 +142,5 @@ def write_autograder(out: Path, check: github.PushCheck, *, minutes: int, force:
     Raises:
         UsageError: a different autograder.py exists and `force` is False.
     """
-    text = _AUTOGRADER.format(options=json.dumps(check.options), minutes=minutes)
+    text = _AUTOGRADER.format(options=json.dumps(check.options), minutes=minutes, python=check.python)
     return github.write_new(out / "autograder.py", text, force)

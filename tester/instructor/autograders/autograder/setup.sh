@@ -12,23 +12,28 @@ apt-get update
 DEBIAN_FRONTEND=noninteractive apt-get install -y --no-install-recommends \
     bubblewrap ca-certificates python3 python3-venv tzdata
 
-if is_at_least 11; then
+# The course's version of Python. If the course has none, every version from 3.11 on will do.
+WANTED="$(sed -n 's/^python = "\(3\.[0-9]*\)"$/\1/p' "$SOURCE/course.toml")"
+
+if is_at_least 11 && [[ $(python3 --version) == "Python $WANTED"* ]]; then
     PYTHON=python3
 elif is_at_least 10; then
-    # Ubuntu 22.04. Its package python3.11 is a release candidate, so conda-forge's Python is installed, with conda's
+    # Ubuntu has few versions, and 22.04's python3.11 is a release candidate, so conda-forge's is installed with conda's
     # library rattler. It gets a folder of its own: Gradescope's own programs need python3 to stay as it is.
-    echo "$(python3 --version) is too old for the lab: installing Python 3.13 from conda-forge in $SOURCE/python"
+    WANTED="${WANTED:-3.13}"
+    echo "the image has $(python3 --version): installing Python $WANTED from conda-forge in $SOURCE/python"
     WORK="$(mktemp -d)"
     trap 'rm -rf "$WORK"' EXIT
     python3 -I -m venv "$WORK"
     pip_install "$WORK" --only-binary :all: py-rattler==0.30.0
-    RATTLER_CACHE_DIR="$WORK/cache" "$WORK/bin/python" -I - "$SOURCE/python" <<'PYTHON'
+    RATTLER_CACHE_DIR="$WORK/cache" "$WORK/bin/python" -I - "$SOURCE/python" "$WANTED" <<'PYTHON'
 import asyncio, sys
 from rattler import VirtualPackage, install, solve
 
 async def main():
     # cp313 is the usual build; cp313t has no global interpreter lock.
-    packages = await solve(["conda-forge"], ["python 3.13.* *_cp313"], virtual_packages=VirtualPackage.detect())
+    wanted = [f"python {sys.argv[2]}.*", f"python_abi * *_cp{sys.argv[2].replace('.', '')}"]
+    packages = await solve(["conda-forge"], wanted, virtual_packages=VirtualPackage.detect())
     await install(packages, sys.argv[1], show_progress=False)
 
 asyncio.run(main())

@@ -10,6 +10,7 @@ from unittest.mock import Mock
 import pytest
 
 from labrpc.errors import UsageError
+from labrpc.virtual.recorded_inbox import this_python
 from tester.course.rules import grading_options
 from tester.course.runs.jobs_and_outcomes import Job
 from tester.course.runs.worker_pool import Limits, Lost, Task
@@ -82,4 +83,9 @@ def test_a_job_that_dask_gives_up_is_lost_and_the_others_count(results_of):
 def test_a_worker_without_a_sandbox_refuses_the_job(monkeypatch):
     monkeypatch.setattr(grading_options, "why_not_sandboxed", lambda: "no seccomp")
     with pytest.raises(UsageError, match="no seccomp"):
-        dask_pool.do_task(task(0), limits=Limits(), suite="suite", allow_unsandboxed=False)
+        dask_pool.do_task(task(0), limits=Limits(), suite="suite", python=this_python(), allow_unsandboxed=False)
+
+
+def test_a_worker_with_another_python_runs_nothing():
+    with pytest.raises(UsageError, match=r"Python 3\.99"):
+        dask_pool.do_task(task(0), limits=Limits(), suite="suite", python="3.99", allow_unsandboxed=False)

@@ -202,14 +202,21 @@ esac
 
 @pytest.mark.slow
 @pytest.mark.parametrize(
-    ("minor", "python"),
-    [(12, "tools/python3"), (10, "source/python/bin/python3"), (8, None)],
-    ids=["24.04", "22.04", "20.04"],
+    ("minor", "rules", "python"),
+    [
+        (12, "", "tools/python3"),
+        (10, "", "source/python/bin/python3"),
+        (8, "", None),
+        (12, 'python = "3.12"\n', "tools/python3"),
+        (12, 'python = "3.11"\n', "source/python/bin/python3"),
+    ],
+    ids=["24.04", "22.04", "20.04", "the course's version", "newer than the course's"],
 )
-def test_the_image_gets_a_python_that_is_new_enough(tmp_path: Path, minor: int, python: str | None) -> None:
+def test_the_image_gets_a_suitable_python(tmp_path: Path, minor: int, rules: str, python: str | None) -> None:
     source, tools, log = tmp_path / "source", tmp_path / "tools", tmp_path / "log"
     shutil.copytree(ROOT / "tester" / "instructor" / "autograders" / "autograder", source)
     (source / "secret").touch(0o644)
+    (source / "course.toml").write_text(rules)
     tools.mkdir()
     for name, text in {"apt-get": "#!/bin/sh\n", "python3": PYTHON}.items():
         (tools / name).write_text(text)
