@@ -130,3 +130,13 @@ def test_the_developers_tools_are_installed_once_and_never_for_the_demo(lab, mon
         installer.main(lab)
 
     assert installed == expected
+
+
+def test_an_environment_is_outdated_once_the_courses_python_is_installed(lab, monkeypatch):
+    (lab / "release.json").write_text('{"python": "3.99"}')
+    monkeypatch.setattr(module, "find_version", {}.get)
+    assert Environment(lab).is_ready()
+
+    monkeypatch.setattr(module, "find_version", {"3.99": module.examine(sys.executable)}.get)
+    assert not Environment(lab).is_ready()
+    assert Environment(lab, only_this_python=True).is_ready()

@@ -10,7 +10,7 @@ from pathlib import Path
 import pytest
 
 from raftlab import find_python as finder
-from raftlab.find_python import SetUpError, examine, find_python
+from raftlab.find_python import SetUpError, examine, find_python, find_version
 
 
 @pytest.fixture(autouse=True)
@@ -81,3 +81,11 @@ def test_a_python_without_venv_gets_the_name_of_its_package(tmp_path):
     fake(tmp_path / "last/python3", has_ensurepip=False)
     with pytest.raises(SetUpError, match=r"apt install python3\.50-venv"):
         find_python()
+
+
+def test_the_courses_version_is_found_behind_others(tmp_path):
+    fake(tmp_path / "first/python3", 52)
+    fake(tmp_path / "first/python3.51", 51, has_ensurepip=False)
+    right = fake(tmp_path / "last/python3.51", 51)
+    assert find_version("3.51").base == right
+    assert find_version("3.53") is None
