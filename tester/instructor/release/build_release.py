@@ -68,7 +68,8 @@ def _python_of(course: Course, earlier: Marker | None) -> str:
     """Returns the course's version of Python. Unless the course names one, it is that of the lab's first release."""
     if course.path is None:
         return ""
-    return course.python or (earlier and earlier.python) or this_python()
+    recorded = earlier.python if earlier else ""
+    return course.python or recorded or this_python()
 
 
 def _with_only(parts: tuple[str, ...], release: Release, manifest: Manifest, course: Course) -> Release:

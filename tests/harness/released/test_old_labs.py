@@ -11,11 +11,16 @@ from pathlib import Path
 
 import pytest
 
-from tester.course.update.marker import marker_in
+from tester.course.update.marker import MARKER, marker_in
+from tester.course.update.released_copies import COPIES
+from tester.course.update.student_tree import last_marker
 from tests.harness.conftest import ROOT
+from tests.harness.docs.documents import run
 from tests.harness.marks import weekly
 from tests.harness.own_pytest import outside_of_pytest, run_tester
 from tests.harness.released.releases import COMMITS, assert_contains, check_out, unpack
+from tests.harness.students_labs import files_in, install_harness
+from tests.harness.tester.course.handed_in import make_folder
 
 RELEASES = [*COMMITS]
 
@@ -81,7 +86,7 @@ def test_students_still_get_all_pages_of_a_course(tmp_path, monkeypatch, release
 
 @pytest.mark.slow
 @pytest.mark.parametrize("release", [*weekly(*RELEASES[:-1]), RELEASES[-1]])
-def test_a_small_lab_is_updated_and_keeps_the_students_code(tmp_path, monkeypatch, release):
+def test_a_lab_without_a_course_is_updated_and_keeps_the_students_code(tmp_path, monkeypatch, release):
     source, lab = check_out(release, tmp_path / "source"), tmp_path / "lab"
     environment = {**outside_of_pytest(), "PYTHONPATH": str(source)}
     subprocess.run([sys.executable, "-m", "tester", "new", lab], cwd=source, env=environment, check=True)
@@ -96,3 +101,51 @@ def test_a_small_lab_is_updated_and_keeps_the_students_code(tmp_path, monkeypatc
     assert (lab / "raft" / "raft.py").read_bytes() == (source / "raft" / "raft.py").read_bytes()
     assert graded_tests_in(lab) == graded_tests_in(ROOT)
     assert run_graded(lab, lab, ["tests/labs/test_2a_election.py::test_initial_election"]) == {"passed": 1}
+
+
+GIT = "git -c user.name=a -c user.email=a@localhost"
+
+COURSES_LABS = {
+    "source code": ("", "tester release && git clone -q lab ann"),
+    "small": ("instructor.small_lab = true", "tester release && git clone -q lab ann"),
+    "from a wheel": (
+        'instructor.wheel = "wheels"',
+        "tester release && python -m zipfile -e wheels/*.whl old && PYTHONPATH=old python -m tester new ann",
+    ),
+}
+"""For each kind of lab that a course could have with version 0.10.0: its key, and how the student Ann got it."""
+
+
+def succeed(harness: Path, command: str, folder: Path) -> str:
+    printed, code = run(harness, command, folder=folder)
+    assert code == 0, printed
+    return printed
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("kind", COURSES_LABS)
+def test_a_courses_lab_is_converted_and_keeps_the_students_work(tmp_path, monkeypatch, kind):
+    source, (key, commands) = check_out("0.10.0", tmp_path / "source"), COURSES_LABS[kind]
+    rules = f'parts = ["2A", "2B"]\nruns = 1\ninstructor.git = true\n{key}'
+    course = make_folder(tmp_path / "course", {"course.toml": rules.encode()})
+    succeed(source, commands, course)
+    work = {f"raft/{name}.py": (source / f"raft/{name}.py").read_bytes() for name in ("raft", "log", "rules")}
+    work |= {"raft/messages.py": (source / "raft/messages.py").read_bytes(), "notes.md": b"mine"}
+    ann = make_folder(course / "ann", work)
+    parts = last_marker(ann).parts
+    monkeypatch.chdir(course)
+
+    exit_code, printed = run_tester("update", "lab", "--course", "course.toml")
+
+    assert exit_code == 0, printed
+    site = install_harness(course / "lab", tmp_path / "site")
+    if (ann / ".git").exists():
+        succeed(site, f"git add -A && {GIT} commit -qm update", course / "lab")
+        succeed(site, f"git add -A && {GIT} commit -qm work && {GIT} pull -q --no-rebase --no-edit", ann)
+    else:
+        succeed(site, "tester update ../ann", course / "lab")
+    assert files_in(ann).items() >= work.items()
+    assert files_in(ann).keys() - {COPIES} == {*marker_in(course / "lab").files, *work, MARKER}
+    assert marker_in(ann).parts == parts
+    checked = succeed(site, "tester check --parts 2A -n 1", ann)
+    assert ("60 of 60" in checked, "differ" in checked, "made for" in checked) == (True, False, False), checked

@@ -16,12 +16,9 @@ from labrpc.errors import UsageError
 from labrpc.virtual.recorded_inbox import this_python
 from raftlab.labs import MARKER, python_of
 from tester.course.rules.course_file import load_course
-from tester.course.update.marker import marker_of
-from tester.instructor.release.release_rules import load_manifest
-from tester.instructor.release.students_tree import make_tree
-from tests.harness.conftest import ROOT
 from tests.harness.own_pytest import run_tester
 from tests.harness.skips import NotApplicable
+from tests.harness.students_labs import marker_text, plain_release
 from tests.harness.tester.instructor.echo_course import RULES, echo_course
 
 pytestmark = pytest.mark.slow
@@ -48,7 +45,7 @@ def set_key(value: object) -> None:
 
 def record_in_lab(version: str) -> None:
     Path("lab").mkdir()
-    Path("lab", MARKER).write_text(json.dumps(json.loads(marker_of([], {}).text()) | {"python": version}))
+    Path("lab", MARKER).write_text(json.dumps(json.loads(marker_text([], {})) | {"python": version}))
 
 
 def add_line(student: str, line: str) -> None:
@@ -61,15 +58,18 @@ def totals() -> dict[str, tuple[str, str]]:
         return {row["student"]: (row["status"], row["total"]) for row in csv.DictReader(file)}
 
 
-def test_a_lab_records_the_key_or_the_running_python_but_only_for_a_course():
-    def recorded(file: Path | None) -> str | None:
-        course = load_course(file)
-        return json.loads(make_tree(load_manifest(ROOT), course, with_contents=False)[MARKER]).get("python")
+def test_a_courses_lab_records_the_running_python_until_the_key_names_another():
+    assert plain_release().python == ""
+    assert run_tester("release")[0] == 0
+    assert python_of(Path("lab")) == this_python()
 
-    assert recorded(None) is None
-    assert recorded(Path("course.toml")) == this_python()
     set_key("3.99")
-    assert recorded(Path("course.toml")) == "3.99"
+    assert run_tester("update", "lab")[0] == 0
+    assert python_of(Path("lab")) == "3.99"
+
+    Path("course.toml").write_text(RULES)
+    assert run_tester("update", "lab")[0] == 0
+    assert python_of(Path("lab")) == "3.99", "an update on another machine does not change the version"
 
 
 @pytest.mark.parametrize("value", [3.12, "3.12.1", "3.10", ""])

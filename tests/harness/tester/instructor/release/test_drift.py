@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import re
 import shutil
 import subprocess
 import sys
@@ -29,7 +30,11 @@ def command(line: str) -> str:
 
 
 def warnings() -> list[str]:
-    return [line for line in command("grade --parts 2A --dry-run").splitlines() if "`tester grade`" in line]
+    return [
+        line
+        for line in command("grade --parts 2A --dry-run").splitlines()
+        if re.search("tester (update|restore)", line)
+    ]
 
 
 def edit(path: str, old: str, new: str) -> None:

@@ -24,6 +24,7 @@ from tester.instructor.release.file_texts import FileTexts
 from tester.instructor.release.own_files import check_own_files
 from tester.instructor.release.release_rules import load_manifest
 from tests.harness.conftest import ROOT
+from tests.harness.docs.documents import run
 from tests.harness.own_pytest import run_tester
 from tests.harness.students_labs import files_in
 from tests.harness.tester.course.handed_in import make_folder
@@ -229,7 +230,7 @@ def leave_in_the_lab(what: str) -> str:
         "a secret test": ("tests/labs/old.txt", secret_test),
         "the full package": (".venv/lib/python3.12/site-packages/tester/instructor/cli.py", b""),
     }[what]
-    make_folder(Path("lab"), {path: content})
+    make_folder(Path("lab"), {path: content, ".venv/pyvenv.cfg": b""})
     return ".venv" if what == "the full package" else path
 
 
@@ -277,7 +278,7 @@ def test_a_withdrawn_test_leaves_no_copy(course, fate):
     else:
         test.write_text(test.read_text().replace("@part", "@pytest.mark.secret\n@part"))
 
-    succeed("update lab")
+    assert run(ROOT, "tester update lab", folder=Path())[1] == 0  # this process has imported the old test
 
     check_only_public("lab/**/*")
 

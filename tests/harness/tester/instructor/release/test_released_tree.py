@@ -190,8 +190,6 @@ def missing(lab: Path, test: str) -> tuple[str, str]:
 # ------------------------------------------------------------------ as it is
 
 
-
-
 def test_all_of_it_can_be_imported(lab):
     site = lab.with_name("site")
     modules = [

@@ -121,11 +121,12 @@ def test_what_a_test_prints_stays_out_of_an_archive_on_the_standard_output():
 
 
 def test_each_command_refuses_before_it_writes():
-    add_test("cluster.one_leader()")
-    assert run_tester("release")[0] == 0
     add_test("cluster.current_leader()")
+    Path("course.toml").write_text('instructor.expected_failures = ["test_ours"]')
+    assert run_tester("release")[0] == 0
+    Path("course.toml").write_text("")
     before = files_in(".")
-    for line in ("release other --course course.toml", "release --force", "update lab --course course.toml", "gradescope"):
-        code, printed = run_tester(*line.split())
+    for command in ("release other", "release lab --force", "update lab", "gradescope"):
+        code, printed = run_tester(*command.split(), "--course", "course.toml")
         assert (code, printed.count("test_ours crashed")) == (2, 1), printed
     assert files_in(".") == before
