@@ -65,7 +65,7 @@ _OF_PART = ("submissions", "submitted", "teams", "column")
 
 If the parts shared one file, 2B's download would overwrite 2A's, and a regrade of 2A would read the wrong one.
 """
-_ALTERNATIVES = (("hidden_seed_file", "seeds", "hidden_seed"), ("submitted", "late_by_commit", "at_deadline"))
+_ALTERNATIVES = (("hidden_seed_file", "seeds"), ("submitted", "late_by_commit", "at_deadline"))
 
 
 def alternatives_of(key: str) -> tuple[str, ...]:

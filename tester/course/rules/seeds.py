@@ -67,8 +67,8 @@ class HiddenSeeds:
         if len(secret) < _SHORTEST_SECRET:
             raise UsageError(
                 f"the secret has {len(secret)} characters, but needs {_SHORTEST_SECRET} or more: a short secret could "
-                "be guessed from the seed of a run; make a longer one with: python3 -c 'import secrets; "
-                "print(secrets.token_hex())' > FILE"
+                "be guessed from the seed of a run; make a longer one with: (umask 077; python3 -c 'import os; "
+                "print(os.urandom(32).hex())' > NEW_FILE)"
             )
         self._secret = secret
 

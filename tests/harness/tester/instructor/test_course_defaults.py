@@ -73,7 +73,7 @@ def meaning(line: str, course: str, path: str = "course.toml") -> tuple:
         ("release other --no-git", ""),
         ("grade --parts 2A", f"c/2A.zip --hidden-seed-file c/secret --submitted c/late-2A.csv {COMMON}"),
         ("grade bo --parts 2B --seeds s --at-deadline", f"--teams c/teams.csv {COMMON}"),
-        ("grade bo --parts 2A,2C --hidden-seed s --submitted l", COMMON),
+        ("grade bo --parts 2A,2C --hidden-seed-file s --submitted l", COMMON),
         (
             "gradebook --parts 2A",
             "c/gradebook.csv --grades c/grades --out u --feedback f.zip --of 100 "

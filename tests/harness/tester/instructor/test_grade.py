@@ -165,12 +165,10 @@ def test_the_secret_is_in_no_file_and_in_no_output(folder, students):
     assert list((folder / "out").rglob("report.txt"))
     assert not any(SECRET.encode() in content for content in written)
     assert SECRET not in result.output
-    warned = command_line(
-        "grade", failing[0].path, "--parts", "2A", "--runs", 1, "--hidden-seed", SECRET, "--out", "other", "-n", 1
-    )
-    assert "everybody on this machine can see --hidden-seed" in warned.stderr
-    assert SECRET not in warned.output
-    assert found("other") == found("out"), "the same secret, however it is given"
+    refused = command_line("grade", failing[0].path, "--parts", "2A", "--hidden-seed", SECRET, "--out", "other")
+    assert refused.exit_code == 2
+    assert "--hidden-seed-file" in refused.output
+    assert SECRET not in refused.output
 
 
 @pytest.mark.slow

@@ -171,7 +171,8 @@ def test_a_student_is_told_of_secret_tests(course, tmp_path):
 @pytest.mark.slow
 def test_a_secret_test_is_graded_and_its_report_has_neither_source_nor_replay(course, tmp_path):
     shutil.copytree(course / "quorum", tmp_path / "in" / "ann" / "quorum")
-    options = "--parts 7A --runs 1 -n 1 --hidden-seed 0123456789abcdef --allow-unsandboxed --out grades"
+    (tmp_path / "secret").write_text("0123456789abcdef")
+    options = "--parts 7A --runs 1 -n 1 --hidden-seed-file secret --allow-unsandboxed --out grades"
     do(tmp_path, f"tester grade in --course {course}/course.toml {options}")
 
     files = files_in(tmp_path / "grades" / "submissions" / "ann")

@@ -134,7 +134,8 @@ def test_points_by_hand_count_for_a_refused_submission(tmp_path, monkeypatch):
     Path("course.toml").write_text('parts = ["2A"]\n')
     Path("exceptions.csv").write_text(HEAD + "cid,2A,,40,,oral exam\n")
     Path("list.csv").write_text("name,2A\ncid,\ndee,\n")
-    rules = "--course", "course.toml", "--hidden-seed", "x" * 16, "--allow-unsandboxed"
+    Path("secret").write_text("x" * 16)
+    rules = "--course", "course.toml", "--hidden-seed-file", "secret", "--allow-unsandboxed"
 
     command_line("grade", "class", *rules, "--out", "out")
     result = command_line("gradebook", "list.csv", "--grades", "out", "--parts", "2A", "--out", "upload.csv")
