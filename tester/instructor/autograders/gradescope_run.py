@@ -94,7 +94,7 @@ def run(root: Path) -> dict[str, Any]:
             raise HarnessError(f"tester grade ended with exit code {code}")
         if code != 0:
             _score_finished_runs(work / "out", rules)
-        results: dict[str, Any] = json.loads((work / "out" / "submissions" / NAME / "results.json").read_bytes())
+        results: dict[str, Any] = json.loads((work / "out" / "results-json" / f"{NAME}.json").read_bytes())
         return results
 
 

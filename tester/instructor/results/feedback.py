@@ -3,7 +3,7 @@
     Ann Ames_501_assignsubmission_file_report.zip    Moodle reads the number: a participant's, or a team's
     amesann_101_9001_hand-in.zip                     Canvas reads the numbers of the student and of the submitted file
 
-A report is an archive of `report.html` and `failures/`. `results.json` is left out, because it shows the hidden tests.
+A report is an archive of `report.html` and `failures/`.
 
 A report covers only the parts of the upload. Both systems show the report on a team's file to all members, so that
 report has only what is true of each of them.

@@ -1,7 +1,10 @@
 """Writes the results of a grading, for people and for programs.
 
     Store, Rules --write--> OUT/index.html, class.csv, class.xlsx, class.json, students.csv
-                             OUT/submissions/<name>/results.json, report.html, failures/<test>-seed-<n>/…
+                             OUT/results-json/<name>.json
+                             OUT/submissions/<name>/report.html, failures/<test>-seed-<n>/…
+
+A folder in submissions/ is handed to its student, so it has nothing about hidden tests.
 
 The same outcomes always give the same bytes: no file contains a date, a duration, or anything about the machine.
 
@@ -38,7 +41,7 @@ from tester.instructor.term.points import Points, derive, missing_students
 
 __all__ = ["check_place", "report_files", "write", "write_roster"]
 
-_WRITTEN = ("class.csv", "class.xlsx", "class.json", "index.html", "submissions")
+_WRITTEN = ("class.csv", "class.xlsx", "class.json", "index.html", "submissions", "results-json")
 _ROSTER = "students.csv"
 _ARTEFACT = re.compile(r"[A-Za-z0-9][A-Za-z0-9._-]{0,99}")
 
@@ -89,7 +92,7 @@ def write(
             _write_submission(tree, score, store, rules.name, refused_parts.get(score.name, ()), elsewhere)
         for refusal in refusals:
             folder = f"submissions/{refusal.name}"
-            tree.write(f"{folder}/results.json", as_bytes(refusal_json(refusal, of)))
+            tree.write(f"results-json/{refusal.name}.json", as_bytes(refusal_json(refusal, of)))
             tree.write(
                 f"{folder}/{REPORT}", refusal_page(replace(refusal, parts=refused_parts[refusal.name]), rules.name)
             )
@@ -124,12 +127,13 @@ def _write_submission(
     refused_parts: Sequence[str],
     elsewhere: Collection[str],
 ) -> None:
-    """Writes a student's folder. The report leaves out the parts `elsewhere`, which another report covers."""
+    """Writes a student's results. The report leaves out the parts `elsewhere`, which another report covers."""
     artefacts = _artefacts(score, store)
     own = replace(score, parts=tuple(part for part in score.parts if part.is_graded or part.part not in elsewhere))
     files = _report_files(own, artefacts, course, refused_parts)
     reports = {job: saved["report.txt"] for job, saved in artefacts.items() if "report.txt" in saved}
-    for path, content in (files | {"results.json": as_bytes(submission_json(score, reports))}).items():
+    tree.write(f"results-json/{score.name}.json", as_bytes(submission_json(score, reports)))
+    for path, content in files.items():
         tree.write(f"submissions/{score.name}/{path}", content)
 
 

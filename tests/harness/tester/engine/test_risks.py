@@ -237,7 +237,7 @@ def test_all_commands_give_a_slip_most_points_and_a_missing_feature_few(run_pyte
     code, printed = run_tester("grade", str(slip), str(never), *options, f"--out={tmp_path}/out", "--allow-unsandboxed")
 
     assert code == 0, printed
-    points = {file.parent.name: json.loads(file.read_text())["score"] for file in tmp_path.rglob("results.json")}
+    points = {file.stem: json.loads(file.read_text())["score"] for file in tmp_path.rglob("results-json/*")}
     assert points["never"] <= 75 / 4 < 50 <= points["slip"] <= 70
     code, printed = run_tester("check", str(slip), *options)
     assert code == 1

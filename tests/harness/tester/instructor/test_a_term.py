@@ -82,7 +82,7 @@ def uploaded(part: str) -> list[str]:
 
 
 def results(name: str) -> dict:
-    [file] = Path("grades/submissions").glob(f"{name}*/results.json")
+    [file] = Path("grades/results-json").glob(f"{name}*")
     return json.loads(file.read_text())
 
 

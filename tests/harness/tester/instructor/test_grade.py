@@ -118,7 +118,7 @@ def test_the_table_has_points_by_part_and_refusals_are_told(folder, students):
     failed = next(fact for fact in facts if fact[5])
     assert f"tester replay {failed[0].test} --seed {failed[0].seed}\n" in failed[5]["report.txt"].decode()
     points = json.loads(Path("out/class.json").read_text())["submissions"]["student-002"]["score"]
-    assert json.loads(Path("out/submissions/student-002/results.json").read_text())["score"] == points < 10
+    assert json.loads(Path("out/results-json/student-002.json").read_text())["score"] == points < 10
     with Path("out/class.csv").open(encoding="utf-8-sig") as table:
         names_in_table = [row[0] for row in csv.reader(table)]
     names_in_workbook = [row[0] for row in openpyxl.load_workbook("out/class.xlsx").active.values]

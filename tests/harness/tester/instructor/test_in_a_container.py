@@ -90,7 +90,7 @@ def test_a_submission_reaches_no_file_of_the_grading(tmp_path: Path) -> None:
     assert results.read_text() == "none yet"
     [graded] = _submissions(tmp_path / "out").values()
     assert graded["score"] == 0
-    text = (tmp_path / "out" / "submissions" / "student-000" / "results.json").read_text()
+    text = (tmp_path / "out" / "results-json" / "student-000.json").read_text()
     assert f"ValueError: {' '.join(['PermissionError'] * 6)}" in text
     assert SECRET not in text
 

@@ -176,6 +176,7 @@ def test_a_secret_test_is_graded_and_its_report_has_neither_source_nor_replay(co
     do(tmp_path, f"tester grade in --course {course}/course.toml {options}")
 
     files = files_in(tmp_path / "grades" / "submissions" / "ann")
+    files["results.json"] = (tmp_path / "grades/results-json/ann.json").read_bytes()
     tests = {test["name"]: test for test in json.loads(files["results.json"])["tests"]}
     secret = tests["7A test_patience"]
     assert (secret["status"], secret["max_score"]) == ("failed", 8)

@@ -56,7 +56,7 @@ def _written(folder: Path) -> dict[str, bytes]:
 
 
 def _results(folder: Path, name: str) -> dict[str, Any]:
-    data: dict[str, Any] = json.loads((folder / "submissions" / name / "results.json").read_text())
+    data: dict[str, Any] = json.loads((folder / "results-json" / f"{name}.json").read_text())
     return data
 
 
@@ -86,7 +86,7 @@ def graded(tmp_path_factory: pytest.TempPathFactory) -> Path:
 
 @pytest.mark.slow
 def test_every_results_json_has_the_documented_fields_only(graded: Path) -> None:
-    files = sorted(graded.glob("submissions/*/results.json"))
+    files = sorted(graded.glob("results-json/*"))
     assert len(files) == 13
     for file in files:
         assert_is_gradescope(json.loads(file.read_text()))
@@ -365,7 +365,7 @@ def test_what_is_gone_is_removed_if_it_was_ours(tmp_path: Path) -> None:
     store = a_class(4)
     write(store, COURSE, tmp_path)
     gone = tmp_path / "submissions" / "student-02"
-    changed = gone / "results.json"
+    changed = gone / "report.html"
     changed.write_text("corrected by hand")
     theirs = tmp_path / "submissions" / "student-01" / "remarks.txt"
     theirs.write_text("talked to them")
@@ -373,7 +373,7 @@ def test_what_is_gone_is_removed_if_it_was_ours(tmp_path: Path) -> None:
     del store.taken[1:3]
     write(store, COURSE, tmp_path)
 
-    assert [path.name for path in gone.rglob("*")] == ["results.json"]
+    assert [path.name for path in gone.rglob("*")] == ["report.html"]
     assert changed.read_text() == "corrected by hand"
     assert [path.name for path in theirs.parent.rglob("*")] == ["remarks.txt"]
     assert (tmp_path / "submissions" / "student-00" / "report.html").exists()
@@ -402,7 +402,7 @@ def test_removal_follows_no_link_out_of_the_results(tmp_path: Path) -> None:
     with ResultsWriter(out):
         pass
 
-    assert (elsewhere / "ada" / "results.json").exists()
+    assert (elsewhere / "ada" / "report.html").exists()
     assert not (out / "class.csv").exists()
 
 

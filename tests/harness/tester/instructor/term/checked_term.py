@@ -354,7 +354,7 @@ class CheckedTerm:
                 totals.setdefault(self._titles.get(row["student"], row["student"]), []).append(None)
                 continue
             totals.setdefault(self._titles.get(row["student"], row["student"]), []).append(Decimal(row["total"]))
-            report = self.course.folder / "grades/submissions" / row["submission"] / "results.json"
+            report = self.course.folder / "grades/results-json" / f"{row['submission']}.json"
             compare(f"the report of {row['student']}", json.loads(report.read_bytes())["score"], float(row["total"]))
         points = self.model.points()
         sums = {row: [sum(points[it] for it in points if it[0] == row)] for row, _ in points}

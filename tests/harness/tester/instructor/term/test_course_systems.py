@@ -38,7 +38,7 @@ def page_of(course) -> str:
 
 
 def report_of(course) -> str:
-    [report] = course.folder.glob("grades/submissions/*/results.json")
+    [report] = course.folder.glob("grades/results-json/*")
     return json.loads(report.read_bytes())["output"]
 
 

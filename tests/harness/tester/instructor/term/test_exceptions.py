@@ -105,9 +105,7 @@ def test_the_report_tells_every_exception_and_the_total_follows_them(tmp_path, c
     store.known = {rule.part: outcomes(rule.part, rule, [PASSED]) for rule in course.tests}
     [score] = write(store, course, tmp_path / "out").scores.values()
     assert (score.total, score.bounds, score.deduction, score.by_hand) == (71.5, (71.5, 71.5), 10, -18.5)
-    golden(
-        "\n".join(json.loads((tmp_path / "out/submissions/ann/results.json").read_text())["output"].splitlines()[:5])
-    )
+    golden("\n".join(json.loads((tmp_path / "out/results-json/ann.json").read_text())["output"].splitlines()[:5]))
     assert "&lt;b&gt;typo" in (tmp_path / "out/submissions/ann/report.html").read_text(encoding="utf-8")
     head, line = (tmp_path / "out/class.csv").read_text(encoding="utf-8").splitlines()
     assert (head.split(",")[-2:], line.split(",")[-2:]) == (["by hand", "slip days left"], ["-18.5", "0"])
@@ -142,7 +140,7 @@ def test_points_by_hand_count_for_a_refused_submission(tmp_path, monkeypatch):
 
     assert "dee: the submission was refused" in result.output
     assert Path("upload.csv").read_text().splitlines()[1:] == ["cid,40", "dee,"]
-    golden("\n".join(json.loads(Path("out/submissions/cid/results.json").read_text())["output"].splitlines()))
+    golden("\n".join(json.loads(Path("out/results-json/cid.json").read_text())["output"].splitlines()))
 
 
 def test_stored_exceptions_follow_a_student_who_is_renamed(tmp_path, course):
