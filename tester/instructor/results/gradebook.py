@@ -46,7 +46,7 @@ from tester.instructor.results.class_page import REPORT
 from tester.instructor.results.exported_list import Export, column_for_points, tables_in
 from tester.instructor.results.feedback import Reports
 from tester.instructor.results.filled_rows import FilledRows
-from tester.instructor.results.results_folder import edited, keep_copy
+from tester.instructor.results.results_folder import edited, keep_copy, make_private
 from tester.instructor.results.unrun_work import unrun_causes, unrun_lines
 from tester.instructor.results.upload import Upload
 from tester.instructor.results.written_grades import is_written_file, record_file
@@ -114,6 +114,7 @@ class Filled:
         files = (path.with_name(f"{path.stem}-points{ending}.csv") for ending in endings)
         with on_os_error(f"the points cannot be written beside {path}"):
             beside = next(file for file in files if not file.exists() or file.read_bytes() == content)
+            beside.touch(mode=0o600)
             write_output(beside, content)
         return beside
 
@@ -155,6 +156,8 @@ def _write(path: Path, content: bytes, option: str) -> Path | None:
     with on_os_error(f"{option} {path} cannot be written"):
         has_other_content = path != STDOUT and path.is_file() and path.read_bytes() not in (b"", content)
         copy = keep_copy(path, path.with_stem(f"{path.stem}-before")) if has_other_content else None
+        if path != STDOUT and not path.exists():
+            path.touch(mode=0o600)
         write_output(path, content, must_be_whole=True)
     return copy
 
@@ -206,6 +209,7 @@ def fill(
             export.check_takes_reports(grades)
         if with_comments:
             export.check_takes_comments()
+        make_private(grades)
         upload.store()  # only after the checks, so that a command with wrong arguments changes no results
         reports = Reports(store, upload, scale, is_moodle=export.is_moodle) if with_reports else None
         filled = FilledRows(

@@ -25,8 +25,10 @@ from types import TracebackType
 from typing import Self
 
 from labrpc.errors import HarnessError, UsageError
+from tester.course.commands import on_os_error
+from tester.course.runs.grades_database import FILE as GRADES
 
-__all__ = ["MADE", "ResultsWriter", "edited", "is_edited", "is_ours", "keep_copy"]
+__all__ = ["MADE", "ResultsWriter", "edited", "is_edited", "is_ours", "keep_copy", "make_private"]
 
 MADE = "made.json"
 _LOG = "made.log"
@@ -36,6 +38,26 @@ _KEPT = "kept-edits"
 def is_ours(out: Path) -> bool:
     """Whether results were written into `out` before, even if incompletely."""
     return (out / MADE).exists() or (out / _LOG).exists()
+
+
+def make_private(out: Path) -> None:
+    """Creates the results folder `out`, or closes it to other users. Its owner may later open it to a group.
+
+    Raises:
+        UsageError: everybody may enter the folder, and it has other files than results, or cannot be changed.
+    """
+    with on_os_error(f"--out {out} cannot be written, or cannot be made private"):
+        out.mkdir(mode=0o700, parents=True, exist_ok=True)
+        mode = stat.S_IMODE(out.stat().st_mode)
+        is_empty = not any(out.iterdir())
+        if not mode & (stat.S_IRWXG | stat.S_IRWXO if is_empty else stat.S_IRWXO):
+            return
+        if not is_empty and not (out / GRADES).exists():  # others may need those files, as in /tmp
+            raise UsageError(
+                f"{out} has other files and is open to all users, who could read the grades; name a new folder with "
+                f"--out, or run `chmod go= {out}`"
+            )
+        out.chmod(mode & ~(stat.S_IRWXG | stat.S_IRWXO))
 
 
 def is_edited(out: Path, path: str) -> bool:

@@ -295,7 +295,8 @@ def test_what_the_instructor_wrote_is_used_or_named(folder):
 
 @pytest.mark.slow
 def test_files_of_others_among_the_results_are_left_alone(folder, students):
-    (folder / "out" / "work").mkdir(parents=True)
+    (folder / "out").mkdir(mode=0o700)
+    (folder / "out" / "work").mkdir()
     for name in ("class.csv", "work/thesis.txt"):
         (folder / "out" / name).write_text("all my work")
     refused = grade(students[:1])
