@@ -127,7 +127,7 @@ def _lacks_seeds(options: _Options) -> bool:
 def _warn_of_unused_course(err: Console, keys: Mapping[str, str]) -> None:
     """Warns that a complete command line ignores the course.toml in the current folder."""
     path = Path(FILE)
-    if "submissions" in keys or not path.is_file():  # a grading warns by itself
+    if "submissions" in keys or not path.is_file():  # a grading refuses by itself
         return
     if {"lab", "handouts"} & {*keys.values()}:
         warn(err, f"{FILE} in this folder is not used; to give students its rules and pages, add --course {FILE}")

@@ -199,6 +199,8 @@ def fill(
     """
     with open_grading(grades) as store:
         upload = Upload(store, parts, course, names)
+        if course.path is None:
+            upload.check_no_key_ignored(of=most, column=column, names=names)
         of = _full_points(upload, parts, most)
         export = _read_export(gradebook, upload, teams, column, parts)
         out_of = None if most is None else Decimal(str(most))

@@ -56,6 +56,11 @@ class Upload:
             )
         self._facts, known = Facts.load(store), CourseFile.load(store)
         self._path = course.path or known.find(self._out)
+        if self._path is None and not {*known.parts}.isdisjoint(parts):
+            raise UsageError(
+                f"the results in {self._out} were graded with {known.places[-1]}, which is gone; give that file's new "
+                "path with --course"
+            )
         self._course = course if self._path == course.path else load_course(self._path)
         self._file = known.after(self._path, self._out, parts if course.path else ())
         about_file = check_course_file(store, course, self._file.parts)
@@ -64,9 +69,6 @@ class Upload:
         self._on_pages = self._page_details()
         self._is_outdated = bool(corrected) or self.rules.as_json() != stored.as_json()
         self.notes = [*about_file, *corrected, *warnings, *days_that_stay(self._facts, stored, self.rules)]
-        if self._path is None and known.places:
-            text = f"{known.places[-1]} is gone, so the rules and exceptions that `tester grade` last used still apply"
-            self.notes.append(f"{text}; if the file has moved, give its new path with --course")
         self._names = NamesFile() if names is None else read_names(names, self.notes.append)
         self.matcher = Matcher(self._facts, parts, self._names.names)
         self.matcher.notes = self.notes
@@ -76,6 +78,15 @@ class Upload:
         self._overspent: dict[tuple[str, str], str] = {}
         self.students: list[Student | None] = []
         """The roster entry for each row of the gradebook, or None for a row without one. Set by `match`."""
+
+    def check_no_key_ignored(self, **options: object) -> None:
+        """Raises `UsageError` if the course file sets one of the `options` that a command without --course omits."""
+        for key, value in options.items():
+            if value in (None, "") and self._course.instructor.value(key, self._parts, f"--{key}"):
+                raise UsageError(
+                    f"the results in {self._out} were graded with {self._path}, whose key `{key}` this command would "
+                    f"ignore; add --course {self._path}, or give --{key}"
+                )
 
     def match(self, rows: Sequence[SheetRow], teams: Path | None) -> list[dict[str, str]]:
         """Finds the student of each of the gradebook's `rows`, and sets `self.points`.

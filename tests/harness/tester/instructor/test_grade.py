@@ -276,15 +276,17 @@ def test_what_the_instructor_wrote_is_used_or_named(folder):
     export = {"submission_metadata.yml": METADATA, "submission_11/kvraft/x.py": b"", "submission_12/kvraft/x.py": b""}
     unpacked(export, folder / "export")
     (folder / "course.toml").write_text("runs = 1\nthreshold = 0.5\n[late]\npercent_per_day = 10")
+    (folder / "late.csv").write_text("name,days_late\n")
     (folder / "names.csv").write_text("name,student\nLi Wie,Wei Li")
     command = ("grade", "export", "--parts", "2A", "--seeds", "seeds", "--out", "out")
-    assert "course.toml in this folder is not used" in command_line(*command).stderr
+    assert "would ignore the course.toml" in str(command_line(*command).exception)
+    command += ("--course", "course.toml", "--submitted", "late.csv")
+    command_line(*command)
     (folder / "out" / "class.csv").write_text("my points")
-    said = command_line(*command, "--course", "course.toml", "--names", "names.csv").stderr
+    said = command_line(*command, "--names", "names.csv").stderr
     for text in (
         "threshold has no effect",
         "names.csv names Wei Li",
-        "[late] in course.toml is not applied",
         "kept-edits/class.csv",
     ):
         assert text in said

@@ -5,6 +5,7 @@ from types import SimpleNamespace
 
 import pytest
 
+from labrpc.errors import UsageError
 from tester.clusters.subjects import Topics
 from tester.course.rules import course_rules
 from tester.course.runs.grades_database import Store
@@ -71,12 +72,12 @@ def test_an_older_results_folder_keeps_the_full_cost_of_a_risk_by_default(course
     assert any("risk_cost" in line for line in said) == warns
 
 
-def test_the_last_rules_and_exceptions_apply_if_the_courses_file_is_gone(course):
+def test_an_upload_needs_the_courses_file_that_has_moved(course):
     course.write("exceptions.csv", "name,part,adjustment,reason\nAnn,2A,5,a talk")
     course.grade("2A", [File("Ann")], submitted="name,days_late\nAnn,2")
-    (course.folder / "course.toml").unlink()
+    moved = (course.folder / "course.toml").rename(course.folder / "moved.toml")
 
-    filled = course.upload("2A", "name,2A\nAnn,")
+    with pytest.raises(UsageError, match=r"course\.toml, which is gone"):
+        course.upload("2A", "name,2A\nAnn,")
 
-    assert filled.lines[1:] == (("Ann", "85"),)
-    assert any("course.toml is gone" in note for note in filled.notes)
+    assert course.upload("2A", "name,2A\nAnn,", course=moved).lines[1:] == (("Ann", "85"),)

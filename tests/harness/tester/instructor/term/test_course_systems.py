@@ -155,6 +155,7 @@ def test_a_part_without_points_cannot_be_scaled(course):
     course.grade("2A", [ANN])
     with pytest.raises(UsageError, match="2A is worth 0 points, which cannot be scaled"):
         course.upload("2A", BOOK, most=100)
+    course.write("course.toml", f"runs = 1\n{tests}[instructor]\nof = false")
     assert Decimal(course.upload("2A", BOOK).lines[1][-1]) == 0
 
 
