@@ -32,9 +32,7 @@ __all__ = ["course_here", "saved_list", "with_course_defaults"]
 _Options = dict[str, Any]
 
 _LIST_SUFFIXES = (".csv", ".xlsx", ".xlsm", ".json", ".tsv", ".xls", ".ods")
-"""In order of preference. The last two cannot be read, but an error is better than a list that is overlooked."""
-_OPTIONAL_LIST = "is_late_list_optional"
-"""The parameter of `tester grade` that only this module sets. It is no option of the command line."""
+"""The last two cannot be read, but an error is better than a list that is overlooked."""
 
 
 def with_course_defaults(command: Callable[..., None], *same: str, **renamed: str) -> Callable[..., None]:
@@ -50,7 +48,6 @@ def with_course_defaults(command: Callable[..., None], *same: str, **renamed: st
     """
     keys = {**renamed, **{name: name for name in same}}
     parameters = dict(inspect.signature(command, eval_str=True).parameters)
-    parameters.pop(_OPTIONAL_LIST, None)
     needed = [name for name, arg in parameters.items() if arg.default is arg.empty and name in (*keys, "course")]
     _, option = get_args(parameters["course"].annotation)
     parameters["course"] = parameters["course"].replace(annotation=Annotated[Path | None, option], default=None)
@@ -177,14 +174,13 @@ def _from_course(
     values = {name: table.value(key, parts, spelled[name]) for name, key in keys.items()}
     found = {name: value for name, value in values.items() if value is not None}
     lacking = [name for name in _lacking(options | found, needed) if name in keys]
-    paths = {name: _default_path(err, table, keys[name], parts, spelled[name]) for name in lacking}
+    paths = {name: _default_path(table, keys[name], parts, spelled[name]) for name in lacking}
     defaults = {name: default for name, default in paths.items() if default is not None}
-    filled = {name: _as_option(name, value) for name, value in (found | defaults).items()}
     if "submitted" in keys:
-        late_options = _default_late_list(err, table, parts, options | filled, is_complete=not lacking)
-        filled |= late_options
-        if late_options:
-            defaults["submitted"] = late_options["submitted"]
+        late_lists = {saved_list(table.default("submitted", part)) for part in parts or [""]}
+        if late_list := _common_path(late_lists, parts, "--submitted"):
+            defaults["submitted"] = late_list
+    filled = {name: _as_option(name, value) for name, value in (found | defaults).items()}
     _check_secret(course, options | found, defaults)
     _say_values(err, f"from {course.path}", found, keys)
     _say_values(err, f"by default for {course.path}", defaults, keys)
@@ -223,59 +219,25 @@ def _lacking(options: _Options, needed: Collection[str]) -> list[str]:
     return lacking
 
 
-def _default_path(err: Console, table: InstructorTable, key: str, parts: Sequence[str], option: str) -> Path | None:
+def _default_path(table: InstructorTable, key: str, parts: Sequence[str], option: str) -> Path | None:
     path = _common_path({table.default(key, part) for part in parts or [""]}, parts, option)
     if key == "gradebook":
-        return saved_list(err, path) or path
+        return saved_list(path) or path
     return path
 
 
-def _default_late_list(
-    err: Console, table: InstructorTable, parts: Sequence[str], options: _Options, *, is_complete: bool
-) -> _Options:
-    """Returns the options that apply the list of late work at its default path, if it is about the graded work.
+def saved_list(default: Path | None) -> Path | None:
+    """Finds the list whose `default` path is a CSV file, in whichever format it was saved.
 
-    Args:
-        options: the command's options, with all other defaults.
-        is_complete: whether the command needed no other default.
+    Raises:
+        UsageError: the list exists in two formats.
     """
-    paths = {saved_list(err, table.default("submitted", part)) for part in parts or [""]}
-    lists = ", ".join(sorted(str(path) for path in paths if path))
-    if not lists:
-        return {}
-    class_places = {_resolved(table.place("submissions", part)) for part in parts or [""]} - {None}
-    sources = {_without_revision(source).resolve() for source in options["submissions"] or ()}
-    has_own_work = any(place in class_places for source in sources for place in (source, *source.parents))
-    is_into_own_results = options["out"] and options["out"].resolve() == _resolved(table.place("results"))
-    # The list is about the class. A command that names other work and other results has no use for it.
-    if is_complete and not has_own_work and not is_into_own_results:
-        warn(err, f"{lists} is ignored, because other work is graded into another folder; to apply it, use --submitted")
-        return {}
-    # Nobody has asked for the list, so a problem with it may stop only the short command that grades the whole class.
-    # A command that needs no default, or that grades anything but the class's own folders, skips an unusable list.
-    is_optional = is_complete or not sources <= class_places
-    if is_optional and len(paths) > 1:  # each part has its own list, but `--submitted` takes only one
-        warn(err, f"the late work in {lists} is ignored, because several parts are graded; name one part with --parts")
-        return {}
-    return {"submitted": _common_path(paths, parts, "--submitted"), _OPTIONAL_LIST: is_optional}
-
-
-def _resolved(path: Path | None) -> Path | None:
-    return path.resolve() if path else None
-
-
-def _without_revision(source: str) -> Path:
-    return Path(source) if Path(source).exists() else Path(source.rpartition("@")[0] or source)
-
-
-def saved_list(err: Console, default: Path | None) -> Path | None:
-    """Finds the list whose `default` path is a CSV file, in whichever format it was saved."""
     if default is None:
         return None
-    files = sorted(default.parent.glob("*.*"), key=lambda file: (file != default, file))
-    lists = [file for suffix in _LIST_SUFFIXES for file in files if file.name.lower() == default.stem + suffix]
-    for unused in lists[1:]:
-        warn(err, f"{unused} is not read, because there is also {lists[0]}; keep only one of them")
+    names = [default.stem + suffix for suffix in _LIST_SUFFIXES]
+    lists = [file for file in sorted(default.parent.glob("*.*")) if file.name.lower() in names]
+    if len(lists) > 1:
+        raise UsageError(f"there are two versions of one list, {lists[0]} and {lists[1]}; keep only one of them")
     return lists[0] if lists else None
 
 

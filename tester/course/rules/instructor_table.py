@@ -121,6 +121,10 @@ class InstructorTable:
         """Returns the path that `key` names, or else its default. Returns None if the course has switched `key` off."""
         return self._value(key, part) or self.default(key, part)
 
+    def is_off(self, key: str, part: str) -> bool:
+        """Whether the table sets `key` to `false` for `part`."""
+        return {**self._common, **self._of_part.get(part, {})}.get(key) is False
+
     @property
     def published_files(self) -> set[str]:
         """The paths of the files that students may get although they contain a solution or an answer."""

@@ -23,8 +23,6 @@ class ClassInput:
     at_deadline: bool = False
     only: bool = False
     dry_run: bool = False
-    is_late_list_optional: bool = False
-    """Whether `submitted` is a default that must not stop the command."""
 
     @property
     def is_timed(self) -> bool:

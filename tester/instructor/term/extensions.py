@@ -4,8 +4,6 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from rich.console import Console
-
 from tester.course.rules.arrival import Arrival
 from tester.course.rules.course_file import Course
 from tester.course.rules.course_rules import Rules
@@ -38,7 +36,7 @@ def _in_lists(course: Course, rules: Rules, part: str) -> Iterator[Allowance]:
     if exceptions := exceptions_beside(course.path):
         yield from extensions_in(exceptions, rules, part)
     table = course.instructor
-    path = table.value("submitted", [part]) or saved_list(Console(quiet=True), table.default("submitted", part))
+    path = table.value("submitted", [part]) or saved_list(table.default("submitted", part))
     if path is not None and path.exists():
         for _, arrival, _ in next(read_late_lists(path, rules)).lines:
             yield from _of_arrival(arrival)

@@ -43,23 +43,14 @@ _MOST_HINTS = 10
 """At most this many unknown names get a "did you mean" hint, since each hint searches the whole class."""
 
 
-def by_file(
-    path: Path,
-    late_list: LateList,
-    rules: Rules,
-    matcher: Matcher,
-    download: Mapping[str, Taken],
-    *,
-    may_name_others: bool = False,
-) -> Times:
+def by_file(path: Path, late_list: LateList, rules: Rules, matcher: Matcher, download: Mapping[str, Taken]) -> Times:
     """Returns the hand-in time of each submission in `download`, according to `late_list`.
 
     The list may also name students who are in the roster but not in `download`. `path` is the list's file, for
     messages. Warnings are appended to `matcher.notes`.
 
     Raises:
-        UsageError: rows contradict each other, or a student who is late cannot be found, unless the list
-            `may_name_others`.
+        UsageError: rows contradict each other, or a student who is late cannot be found.
     """
     facts, part = matcher.facts, rules.parts[0]
     team_of = facts.roster.teams_in(part)
@@ -70,8 +61,7 @@ def by_file(
         student_key = student.key if student else ""
         author = authors.of_row(row, student_key)
         listed.add(row, HandInTime(arrival, days), author, is_own_work=author == student_key)
-    if not may_name_others:
-        listed.check_late_students_found()
+    listed.check_late_students_found()
     matcher.notes += listed.warnings()
     return dict.fromkeys(download, ON_TIME) | listed.times
 

@@ -80,8 +80,6 @@ def read_class(
             f"ignored: {', '.join(ignored)}; only folders, archives and repositories count as submissions, except for "
             "hidden ones and the results folder of `tester grade`",
         )
-    if request.is_late_list_optional:
-        request = _without_unusable_list(err, facts, taken, request, rules, outcomes)
     download, warnings = record_download(facts, taken, request, rules, outcomes)
     warnings += apply_exceptions(facts, request.course.path, term)
     titles = facts.roster.titles()
@@ -101,20 +99,6 @@ def _refused_if_too_new(taken: Taken, parts: Sequence[str], python: str) -> Take
         return taken
     content = digest_of(own_files(work.files))  # by this hash, a repair stays in the place of the same upload
     return replace(taken, result=Refusal(work.name, reason, work.original, handed_in=work.handed_in, content=content))
-
-
-def _without_unusable_list(
-    err: Console, facts: Facts, taken: Sequence[Taken], request: ClassInput, rules: Rules, outcomes: Outcomes
-) -> ClassInput:
-    """Returns `request`, but without its list of late work if that list would stop the command."""
-    try:
-        record_download(copy.deepcopy(facts), taken, request, rules, outcomes)
-    except UsageError as error:
-        without_list = replace(request, submitted=None)
-        record_download(copy.deepcopy(facts), taken, without_list, rules, outcomes)  # raises if the cause is another
-        warn(err, f"{request.submitted} is ignored, so it makes nobody late: {error}")
-        return without_list
-    return request
 
 
 def _take_submissions(facts: Facts, request: ClassInput, rules: Rules, term: Rules, outcomes: Outcomes) -> list[Taken]:
@@ -163,15 +147,16 @@ def record_download(
     repairs = Repairs(facts, rules.parts, earns_nothing, is_single=len(request.submissions) == 1)
     warnings += repairs.keep(download)
     if request.submitted is not None and late_list is not None:
-        is_optional = request.is_late_list_optional
-        times = by_file(request.submitted, late_list, rules, matcher, download, may_name_others=is_optional)
+        times = by_file(request.submitted, late_list, rules, matcher, download)
         warnings += keep_over_drafts(facts, rules.parts, download, times)
     elif request.late_by_commit or request.at_deadline:
         times = lateness.by_commit(rules, download, warnings)
     else:
         times = dict.fromkeys(download, lateness.ON_TIME)
-        warnings += _about_missing_times(rules, taken)
+        warnings += lateness.by_system(rules, taken)
     warnings += record_work(facts, download, times, request, rules, repairs)
+    if not request.is_timed and not request.dry_run:  # a dry run may come before the list exists
+        _check_no_list_needed(request, rules, download, repairs)
 
     # Does the result suggest a mistake in the input?
     warnings += lateness.counted_from_earlier(rules, [facts.work[key][rules.parts[0]] for key in download])
@@ -281,16 +266,20 @@ def _teams_of(facts: Facts, parts: Sequence[str]) -> list[Team]:
 # ------------------------------------------------------------------ signs of a mistake in the input
 
 
-def _about_missing_times(rules: Rules, taken: Sequence[Taken]) -> list[str]:
-    """Returns the warnings for a command that is given no hand-in times, so that all work counts as on time."""
-    warnings = lateness.by_system(rules, taken)
+def _check_no_list_needed(request: ClassInput, rules: Rules, download: Mapping[str, Taken], repairs: Repairs) -> None:
+    """Raises `UsageError` if lateness costs points, and work would count as on time only for lack of a list."""
+    if not rules.late.percent_per_day:
+        return
     # Canvas marks late work in the names of the files, so `by_system` would have noticed any.
-    if rules.late.percent_per_day and not any(owner_of(work.handed_in).system == "Canvas" for work in taken):
-        warnings.append(
-            "the penalty under [late] in course.toml is not applied: without --submitted or --late-by-commit "
-            f"everybody counts as on time; the default for --submitted is {rules.parts[0]}/late.csv, .xlsx or .json"
-        )
-    return warnings
+    unmarked = [key for key, taken in download.items() if owner_of(taken.handed_in).system != "Canvas"]
+    for part in rules.parts:
+        is_any_untimed = any((key, part) not in repairs.with_stored_time for key in unmarked)
+        if is_any_untimed and not request.course.instructor.is_off("submitted", part):
+            raise UsageError(
+                f"{request.course.path} deducts points under [late], but no list says who is late in {part}; save the "
+                f"list as {part}/late.csv, or give --submitted or --late-by-commit; if nobody is late, write "
+                f"`submitted = false` under [instructor.{part}]"
+            )
 
 
 def _check_teams_have_work(path: Path, facts: Facts, parts: Sequence[str]) -> None:

@@ -38,6 +38,8 @@ class Repairs:
         self._facts, self._parts, self._earns_nothing, self._is_single = facts, parts, earns_nothing, is_single
         self._kept: dict[tuple[str, str], Submission] = {}
         """Maps (roster key, part) to the stored repair that `keep` has chosen over the student's upload."""
+        self.with_stored_time: set[tuple[str, str]] = set()
+        """Each (roster key, part) whose repair has kept the stored time, because the command was given no times."""
 
     def keep(self, download: dict[str, Taken]) -> list[str]:
         """Changes `download` in place: where a student's upload was repaired earlier, the repair takes its place.
@@ -80,7 +82,10 @@ class Repairs:
         """
         old = self._facts.work.get(key, {}).get(part)
         if repair := self._kept.get((key, part)):
-            return replace(repair, arrival=new.arrival, days_late=new.days_late) if is_timed else repair
+            if is_timed:
+                return replace(repair, arrival=new.arrival, days_late=new.days_late)
+            self.with_stored_time.add((key, part))
+            return repair
         marks = self._facts.replaced.get(key, {}).pop(part, [])
         if old is None or isinstance(new, Refusal):
             return new
@@ -91,6 +96,7 @@ class Repairs:
         if marks:  # it is a repair
             self._facts.replaced.setdefault(key, {})[part] = marks
             if is_by_hand and not is_timed:
+                self.with_stored_time.add((key, part))
                 new = replace(new, arrival=old.arrival, days_late=old.days_late)
         return new
 

@@ -326,6 +326,7 @@ def test_a_further_student_is_graded_and_the_earlier_points_and_reports_stay(ent
     grades = enter(course)
     results = json.loads((grades / "class.json").read_bytes())["submissions"]
     shutil.copytree(hand_ins_of(grades, Path("hand-ins")) / "ann", "later/eve")
+    Path("course.toml").write_text(Path("course.toml").read_text() + "\n[instructor]\nsubmitted = false\n")
 
     succeed("grade later --course course.toml --seeds seeds --out grades", *ONE_WORKER)
 

@@ -29,6 +29,7 @@ def course(tmp_path, monkeypatch):
     monkeypatch.chdir(echo_course(tmp_path))
     Path("course.toml").write_text(RULES.partition("[instructor]")[0])
     shutil.copytree("class", "7A/submissions")
+    Path("7A/late.csv").write_text("name,days_late\n")
 
 
 def run(line: str, code: int = 0) -> str:
@@ -52,15 +53,13 @@ def git(*arguments: str) -> list[str]:
     ("arguments", "totals"),
     [
         (f"7A/submissions {PATHS} --out trial", ["80", "54"]),
-        (f"7A/submissions/ann {PATHS} --out trial", ["80"]),
-        ("class/ann --out trial", ["80"]),
-        (f"class/ann {PATHS} --out grades", ["80"]),
-        (f"class {PATHS} --out trial", ["100", "60"]),
+        ("class --out trial", ["80", "54"]),
+        (f"class {PATHS} --out grades", ["80", "54"]),
     ],
-    ids=["the class", "one of the class", "a short command", "into the course's results", "other work"],
+    ids=["the class", "a short command", "another folder"],
 )
-def test_the_default_late_list_applies_to_the_class_and_may_name_others(arguments, totals):
-    Path("7A/late.csv").write_text("name,days_late\nann,2\nbo,1\ncid,1\n")
+def test_the_default_late_list_applies_to_every_command_line(arguments, totals):
+    Path("7A/late.csv").write_text("name,days_late\nann,2\nbo,1\n")
     assert "7A/late.csv" in run(f"{GRADE} {arguments}")
     assert column("total", arguments.split()[-1]) == totals
 
@@ -82,11 +81,12 @@ def open_document() -> bytes:
     ],
     ids=["empty", "OpenDocument", "contradictory"],
 )
-def test_an_unusable_default_list_stops_only_the_short_command_for_the_class(name, content, cause):
+def test_an_unusable_default_list_stops_the_command(name, content, cause):
+    Path("7A/late.csv").unlink()
     Path("7A", name).write_bytes(content)
     assert cause in run(GRADE, code=2)
-    assert cause in run(f"{GRADE} 7A/submissions {PATHS} --out grades")
-    assert column("total") == ["100", "60"]
+    assert cause in run(f"{GRADE} 7A/submissions {PATHS} --out grades", code=2)
+    assert not Path("grades/class.csv").exists()
 
 
 @pytest.mark.slow

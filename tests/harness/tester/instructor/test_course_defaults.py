@@ -118,7 +118,7 @@ def test_a_parts_table_overrides_the_common_one(own, options):
 )
 def test_a_path_that_is_needed_has_a_default(short, course, rest):
     make_folder(Path(), {"secret": b"", "2A/late.csv": b""})
-    assert meaning(short, course) == meaning(f"{short} {rest} --course course.toml", "")
+    assert meaning(short, course) == meaning(f"{short} {rest} --course course.toml", course)
 
 
 @pytest.mark.parametrize("name", ["late.csv", "late.xlsx", "late.json", "Late.XLSX"])
@@ -140,12 +140,15 @@ def test_a_gradebook_is_found_as_a_workbook():
     assert meaning("gradebook --parts 2A", "")[0] == [Path("2A/gradebook.xlsx")]
 
 
-@pytest.mark.parametrize(("parts", "said"), [("2A", "2A/late.xlsx is not read"), ("2A,2B", "2A/late.csv is ignored")])
-def test_a_list_of_late_work_that_is_not_used_is_named(parts, said):
-    make_folder(Path(), {"2A/late.csv": b"", "2A/late.xlsx": b""})
+@pytest.mark.parametrize(
+    ("parts", "other", "said"),
+    [("2A", "2A/late.xlsx", "2A/late.csv and 2A/late.xlsx"), ("2A,2B", "2B/late.csv", "name one part with --parts")],
+)
+def test_a_list_of_late_work_that_would_not_be_used_stops_the_command(parts, other, said):
+    make_folder(Path(), {"2A/late.csv": b"", other: b""})
     result = run(f"grade bo --parts {parts} --out grades --seeds s --course course.toml", "")
-    assert isinstance(result.exception, Called)
-    assert said in result.output
+    assert isinstance(result.exception, UsageError)
+    assert said in str(result.exception)
 
 
 def test_a_command_in_a_parts_folder_names_the_courses_folder(tmp_path, monkeypatch):

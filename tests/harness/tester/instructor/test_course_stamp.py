@@ -13,7 +13,7 @@ from tester.instructor.course_stamp import about_other_lab
 from tests.harness.tester.course.handed_in import make_folder
 from tests.harness.tester.instructor.term.quick_commands import File, QuickCourse, stand_ins
 
-RULES = "runs = 1\nlate.percent_per_day = {}\n"
+RULES = "runs = 1\nlate.percent_per_day = {}\ninstructor.submitted = false\n"
 
 
 @pytest.fixture

@@ -190,7 +190,7 @@ def test_the_courses_rules_count(folder, three_tests, students):
 
 @pytest.mark.weekly
 def test_who_is_late_and_what_is_due_later_is_added_to_what_was_graded(folder, students):
-    (folder / "course.toml").write_text("runs = 1\n[late]\npercent_per_day = 10\n")
+    (folder / "course.toml").write_text("runs = 1\ninstructor.submitted = false\n[late]\npercent_per_day = 10\n")
     (folder / "late.csv").write_text("name,days_late\nstudent-002,1\n")
     fixed = ("--course", "course.toml", "--seeds", "seeds", "--out", "out", "-n", 1)
 

@@ -13,5 +13,5 @@ def course(tmp_path: Path) -> Iterator[QuickCourse]:
     """A course in which a late day costs 10 %."""
     with stand_ins():
         found = QuickCourse(tmp_path)
-        found.write("course.toml", "runs = 1\n[late]\npercent_per_day = 10")
+        found.write("course.toml", "runs = 1\ninstructor.submitted = false\n[late]\npercent_per_day = 10")
         yield found

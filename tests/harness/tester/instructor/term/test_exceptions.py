@@ -12,6 +12,7 @@ import pytest
 
 from labrpc.errors import UsageError
 from tester.course.rules.arrival import Arrival
+from tester.course.rules.point_rules import LateRule
 from tester.course.rules.seeds import HiddenSeeds
 from tester.course.runs.allowances import Allowance, with_slip_days
 from tester.course.runs.grades_database import Store
@@ -63,7 +64,7 @@ def work(days: dict[str, float], digest: str = "") -> list[Submission]:
 def exceptions(tmp_path, course, text: str | bytes, names=("ann", "bob")):
     path = tmp_path / "exceptions.csv"
     path.write_bytes(text if isinstance(text, bytes) else (HEAD + text).encode())
-    recorded(course, hand_ins(list(names)), facts := Facts())
+    recorded(replace(course, late=LateRule()), hand_ins(list(names)), facts := Facts())  # so no list is needed
     return read_exceptions(path, course, facts)
 
 
