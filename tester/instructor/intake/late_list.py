@@ -116,6 +116,9 @@ def remarks(named: Sequence[tuple[str, SheetRow]], rules: Rules) -> list[str]:
     """Returns warnings about work that is only a draft in Moodle, and about Canvas's own handling of late work.
 
     `named` holds a (student's name, row) pair for each row to check.
+
+    Raises:
+        UsageError: lateness costs points, and Canvas says that work is late, but not by how much.
     """
 
     def names(has: Callable[[SheetRow], object]) -> str:
@@ -131,8 +134,8 @@ def remarks(named: Sequence[tuple[str, SheetRow]], rules: Rules) -> list[str]:
         text = f"Canvas's own late policy deducts points from {charged}, and so does [late] in course.toml"
         warnings.append(f"{text}; remove [late], or {canvas.LATE_POLICY}")
     if rules.late.percent_per_day and (marked := names(lambda row: row.cells.get(canvas.UNCOUNTED))):
-        text = f"Canvas has the status Late for {marked}, but no number of late days, so nothing is deducted"
-        warnings.append(
+        text = f"Canvas has the status Late for {marked}, but no number of late days"
+        raise UsageError(
             f"{text}; enter the days beside that status in Canvas, and download the list for --submitted again"
         )
     return warnings

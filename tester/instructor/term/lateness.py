@@ -25,10 +25,10 @@ __all__ = [
     "Times",
     "by_commit",
     "by_system",
+    "check_zone",
     "counted_from_earlier",
     "future_due_date",
     "is_reopened",
-    "without_zone",
 ]
 
 _MOODLE_TOLERANCE_S = 3660
@@ -59,7 +59,7 @@ def by_commit(rules: Rules, download: Mapping[str, Taken], warnings: list[str]) 
     """Returns the time of the last commit to each submission's graded files, and appends warnings to `warnings`.
 
     Raises:
-        UsageError: there is no due date.
+        UsageError: there is no due date, or lateness costs points and a submission's days late are unknown.
     """
     due = due_of(rules, "--late-by-commit")
     is_anybody_late = any((taken.committed_at or 0) > due.timestamp() for taken in download.values())
@@ -67,12 +67,13 @@ def by_commit(rules: Rules, download: Mapping[str, Taken], warnings: list[str]) 
     near_a_change = []
     for taken in download.values():
         if taken.committed_at is None and isinstance(taken.result, Submission):
-            warnings.append(
-                f"{plain(taken.original)} is not a git repository and has no commit date, so it counts as on time"
-            )
+            no_date = f"{plain(taken.original)} is not a git repository and has no commit date"
+            if rules.late.percent_per_day:
+                raise UsageError(f"{no_date}; grade it on its own, and give its lateness with --submitted")
+            warnings.append(f"{no_date}, so it counts as on time")
         if rules.timezone is None and depends_on_zone(due, taken.committed_at or 0):
             near_a_change.append(plain(taken.original))
-    warnings += without_zone(rules, near_a_change)
+    check_zone(rules, near_a_change)
     return {key: HandInTime(Arrival(taken.committed_at)) for key, taken in download.items()}
 
 
@@ -116,17 +117,13 @@ def counted_from_earlier(rules: Rules, work: Sequence[Submission | Refusal]) -> 
     ]
 
 
-def without_zone(rules: Rules, names: Sequence[str]) -> list[str]:
-    """Returns a warning that the days late of the students in `names` may be wrong, as the course has no time zone.
-
-    Returns [] if `names` is empty, or if the course deducts no points for lateness.
-    """
-    if not names or not rules.late.percent_per_day:
-        return []
-    return [
-        f"the late days of {some(names)} depend on summer time, but were counted as 24 hours each: name the course's "
-        'time zone in course.toml, like timezone = "America/New_York", and grade again'
-    ]
+def check_zone(rules: Rules, names: Sequence[str]) -> None:
+    """Raises `UsageError` if lateness costs points, and there are `names` whose days late depend on the time zone."""
+    if names and rules.late.percent_per_day:
+        raise UsageError(
+            f"the late days of {some(names)} depend on summer time; name the course's time zone in course.toml, like "
+            'timezone = "America/New_York"'
+        )
 
 
 def future_due_date(rules: Rules, *, is_anybody_late: bool) -> list[str]:

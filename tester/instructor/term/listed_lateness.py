@@ -30,9 +30,9 @@ from tester.instructor.term.lateness import (
     HandInTime,
     Times,
     by_system,
+    check_zone,
     future_due_date,
     is_reopened,
-    without_zone,
 )
 from tester.instructor.term.matching import Matcher, near
 from tester.instructor.term.roster import Team
@@ -244,30 +244,52 @@ class _ListedTimes:
         """Returns the warnings about the list.
 
         Raises:
-            UsageError: the list omits a submission that the course system has marked as late, and the days are needed.
+            UsageError: lateness costs points, and the list does not say how late a submission is.
         """
+        if self._course.late.percent_per_day:
+            self._check_times_known()
+            self._check_reopened_attempts()
         late_list, course = self._list, self._course
-        warnings = [*late_list.ignored, *remarks(self._applied, course), *self._about_reopened_attempts()]
+        warnings = [*late_list.ignored, *remarks(self._applied, course)]
         if late_list.has_times:
             warnings += future_due_date(course, is_anybody_late=any(self._days.values()))
-        warnings += without_zone(course, late_list.near_a_change)
+        check_zone(course, late_list.near_a_change)
         warnings += self._about_rows_without_effect()
         warnings += self._about_outdated_days()
         warnings += self._about_unlisted_work()
         return warnings
+
+    def _check_times_known(self) -> None:
+        """Raises `UsageError` if an export has no time for work that was downloaded from a course system."""
+        if not self._list.is_whole_class:
+            return
+        names = []
+        for key in self._untimed():
+            systems = {owner.system for owner in self._download[key].owners}
+            if systems - {"Canvas"}:  # Canvas marks late work in the names of the files
+                names.append(plain(self._titles[key]))
+        if names:
+            raise UsageError(
+                f"{self._path} shows no submission of {some(names)}, but the download has one; download both again, or "
+                "give --submitted your own list of late days"
+            )
 
     def _unlisted(self) -> list[str]:
         """Returns the authors of the submissions in the download that no row is about. Refusals need no time."""
         without_row = (key for key in self._download if key not in self.times)
         return [key for key in without_row if isinstance(self._download[key].result, Submission)]
 
-    def _about_reopened_attempts(self) -> Iterator[str]:
+    def _untimed(self) -> list[str]:
+        """Returns the `_unlisted` authors, and those whose rows show no submission although the download has one."""
+        newer = (key for key, is_newer in self._is_newer.items() if is_newer)
+        return [*self._unlisted(), *(key for key in newer if (time := self.times[key]) and time.arrival.at is None)]
+
+    def _check_reopened_attempts(self) -> None:
         reopened = [key for key in self._download if is_reopened(self.times, key)]
         if without_time := [plain(self._titles[key]) for key in reopened if self._stored(key) is None]:
-            yield (
+            raise UsageError(
                 f"Moodle has reopened the attempt of {some(without_time)}, and no longer shows when that work was "
-                "submitted; the work counts as on time, unless you give --submitted an earlier worksheet or your own "
-                "list of late days"
+                "submitted; give --submitted an earlier worksheet or your own list of late days"
             )
 
     def _about_rows_without_effect(self) -> Iterator[str]:
@@ -295,7 +317,7 @@ class _ListedTimes:
         if unlisted:
             which = plain(self._titles[unlisted[0]]) if len(unlisted) == 1 else f"{len(unlisted)} submissions"
             yield f"{self._path} does not name {which}, so that work counts as on time"
-        yield from by_system(self._course, [self._download[key] for key in unlisted])
+        yield from by_system(self._course, [self._download[key] for key in self._untimed()])
 
 
 def _is_newer(taken: Taken, row: SheetRow, arrival: Arrival, before: Work | None) -> bool:

@@ -344,11 +344,11 @@ NEW_YORK = 'timezone = "America/New_York"\n'
     ],
     ids=["offset", "utc", "gradescope", "moodle", "moodle without a time", "canvas"],
 )
-def test_the_day_on_which_summer_time_ends_is_one_day_or_there_is_a_warning(tmp_path, content):
+def test_the_day_on_which_summer_time_ends_is_one_day_or_needs_a_time_zone(tmp_path, content):
     path = tmp_path / "late.csv"
     assert late(path, content, ["ann"], NEW_YORK + AUTUMN) == {"ann": 1}
-    assert "summer time" not in str(warnings_of(path, content, ["ann"], NEW_YORK + AUTUMN))
-    assert "the late days of ann depend on summer time" in warnings_of(path, content, ["ann"], AUTUMN)[-1]
+    with pytest.raises(UsageError, match="the late days of ann depend on summer time"):
+        late(path, content, ["ann"], AUTUMN)
 
 
 def test_days_count_from_an_extension_that_the_course_system_knows(tmp_path):

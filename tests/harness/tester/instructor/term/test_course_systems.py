@@ -52,7 +52,6 @@ def report_of(course) -> str:
         ({"late": False, "excused": True}, 100, ""),
         ({"late": False, "custom_grade_status_id": 3}, 100, ""),
         ({"late": True, "late_policy_status": "late", "seconds_late": 86_400}, 90, ""),
-        ({"late": True, "late_policy_status": "late", "seconds_late": 0}, 100, "but no number of late days"),
     ],
 )
 def test_canvas_decides_what_is_late(course, fields, total, warning):

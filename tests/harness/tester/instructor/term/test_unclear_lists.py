@@ -126,12 +126,11 @@ def test_work_with_an_empty_cell_for_its_late_days_is_on_time(course):
     assert any("does not say when Ann submitted" in line for line in said)
 
 
-def test_work_that_moodle_reopened_before_it_was_graded_is_on_time(course):
+def test_work_that_moodle_reopened_before_it_was_graded_needs_another_list(course):
     sheet = "Identifier,Full name,Status,Grade,Last modified (submission),Last modified (grade)\n"
     sheet += "Participant 11,Ann Ames,Reopened,,-,-"
-    said = course.grade("2A", [File("Ann Ames_11_assignsubmission_file")], submitted=sheet)
-    assert course.totals() == {"Ann Ames": 100}
-    assert any("reopened the attempt of Ann Ames" in line for line in said)
+    with pytest.raises(UsageError, match="reopened the attempt of Ann Ames"):
+        course.grade("2A", [File("Ann Ames_11_assignsubmission_file")], submitted=sheet)
 
 
 def test_a_line_without_a_student_renames_nobody(course):
