@@ -53,6 +53,13 @@ class Arrival(msgspec.Struct, frozen=True, omit_defaults=True):
             return self.own_due
         return max(self.own_due, due) if self.own_due > (self.due_then or 0) + _ROUNDING_S else due
 
+    def is_late_despite_extension(self, due: float | None) -> bool:
+        """Whether the course system has given the student a later deadline than `due`, and the work missed it."""
+        deadline = self.deadline(due)
+        if self.at is None or due is None or deadline is None:
+            return False
+        return due + _ROUNDING_S < deadline < self.at
+
     def days_late(self, listed: float, due: float | None, zone: datetime.tzinfo | None) -> float:
         """Returns the days late, minus any extension. `listed` is the number of days to use if `at` is unknown."""
         deadline = self.deadline(due)

@@ -90,7 +90,7 @@ def extension_in(
         UsageError: the cell is malformed, the extension ends before the due date, or the parts have no common due date.
     """
     text, days, until = row.cells.get(EXTENSION, ""), 0.0, None
-    if found := re.fullmatch(r"([+-]?[\d.,]+) *(?:days?)?", text or "0", re.IGNORECASE):
+    if found := re.fullmatch(r"([+-]?[\d.,]+(?:e[+-]?\d+)?) *(?:days?)?", text or "0", re.IGNORECASE):
         days = _number(found[1], row.where, "days", _MOST_DAYS)
     else:
         until, dates = _timestamp(text, row.where, rules.timezone), {rules.due_at(part) for part in parts}

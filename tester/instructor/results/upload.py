@@ -21,6 +21,7 @@ from tester.instructor.results.class_table import grade_cells
 from tester.instructor.results.write_results import write, write_roster
 from tester.instructor.term.changed_tests import outdated_results
 from tester.instructor.term.changes import changes, days_that_stay
+from tester.instructor.term.double_extensions import check_extended_once
 from tester.instructor.term.exceptions_list import apply_exceptions
 from tester.instructor.term.facts import Facts, stored_course
 from tester.instructor.term.matching import Matcher
@@ -126,6 +127,7 @@ class Upload:
         """Sets `self.points`, using the current rules and exceptions."""
         if self._path is not None:
             self.notes += apply_exceptions(self._facts, self._path, self.rules)
+        check_extended_once(self._facts, self.rules, self._path)
         self.points = derive(self._facts, self.rules, self._store.outcomes)
         self._overspent = overspent(self._facts, self.rules, self.points)
         # Without the course file that a part was graded with, the course's own tests would seem to be gone.

@@ -41,6 +41,7 @@ from tester.instructor.platforms.classroom50 import all_new
 from tester.instructor.term import lateness
 from tester.instructor.term.authors import by_author
 from tester.instructor.term.class_input import ClassInput
+from tester.instructor.term.double_extensions import check_extended_once
 from tester.instructor.term.exceptions_list import apply_exceptions
 from tester.instructor.term.facts import Facts
 from tester.instructor.term.listed_lateness import by_file
@@ -82,6 +83,7 @@ def read_class(
         )
     download, warnings = record_download(facts, taken, request, rules, outcomes)
     warnings += apply_exceptions(facts, request.course.path, term)
+    check_extended_once(facts, term, request.course.path)
     titles = facts.roster.titles()
     results = {key: item.result for key, item in download.items() if isinstance(item.result, Submission)}
     notes = [f"{plain(titles[key])}: {note}" for key, work in results.items() for note in work.notes]
