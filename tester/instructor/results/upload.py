@@ -126,7 +126,7 @@ class Upload:
     def _compute_points(self) -> None:
         """Sets `self.points`, using the current rules and exceptions."""
         if self._path is not None:
-            self.notes += apply_exceptions(self._facts, self._path, self.rules)
+            self.notes += apply_exceptions(self._facts, self._path, self.rules, self._parts)
         check_extended_once(self._facts, self.rules, self._path)
         self.points = derive(self._facts, self.rules, self._store.outcomes)
         self._overspent = overspent(self._facts, self.rules, self.points)

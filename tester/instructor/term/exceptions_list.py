@@ -12,7 +12,7 @@ from __future__ import annotations
 import functools
 import re
 from collections import defaultdict
-from collections.abc import Iterable, Sequence
+from collections.abc import Collection, Iterable, Sequence
 from decimal import Decimal
 from pathlib import Path
 
@@ -41,10 +41,10 @@ _EFFECTS = (EXTENSION, "points", "adjustment")
 _COLUMNS = frozenset((*WHO, *TEAM, *_PART, *_EFFECTS, *_REASON))
 
 
-def apply_exceptions(facts: Facts, course_file: Path | None, rules: Rules) -> list[str]:
+def apply_exceptions(facts: Facts, course_file: Path | None, rules: Rules, uploaded: Collection[str] = ()) -> list[str]:
     """Replaces `facts.exceptions` with the content of the exceptions file beside `course_file`. Returns warnings.
 
-    If there is no such file, the stored exceptions stay.
+    If there is no such file, the stored exceptions stay. `uploaded` is as in `read_exceptions`.
     """
     path = exceptions_beside(course_file)
     if path is None:
@@ -53,7 +53,7 @@ def apply_exceptions(facts: Facts, course_file: Path | None, rules: Rules) -> li
             "still apply"
         )
         return [kept] if facts.exceptions else []
-    facts.exceptions, warnings = read_exceptions(path, rules, facts)
+    facts.exceptions, warnings = read_exceptions(path, rules, facts, uploaded)
     return warnings
 
 
@@ -71,14 +71,22 @@ def exceptions_beside(course: Path | None) -> Path | None:
     return next(iter(found), None)
 
 
-def read_exceptions(path: Path, rules: Rules, facts: Facts) -> tuple[Exceptions, list[str]]:
+def read_exceptions(
+    path: Path, rules: Rules, facts: Facts, uploaded: Collection[str] = ()
+) -> tuple[Exceptions, list[str]]:
     """Returns the exceptions for the parts of `rules`, and warnings. Rows for other parts are skipped.
 
     Raises:
-        UsageError: the file cannot be read, a line is invalid, or two lines contradict each other.
+        UsageError: the file cannot be read, a line is invalid, two lines contradict each other, or a line for one of
+            the `uploaded` parts applies to nobody. Until the upload, its student may just not have submitted yet.
     """
     results = (_read(path, table, rules, facts) for table in _tables(path))
-    return min(results, key=lambda result: len(result[1]))  # a wrong encoding gives more warnings about unknown names
+    # A wrong encoding gives more warnings about unknown names.
+    exceptions, notes, unapplied = min(results, key=lambda result: len(result[1]))
+    for part, why in unapplied:
+        if part in uploaded:
+            raise UsageError(f"{why}; correct or remove that line")
+    return exceptions, notes
 
 
 def extensions_in(path: Path, rules: Rules, part: str) -> list[Allowance]:
@@ -97,12 +105,14 @@ def _tables(path: Path) -> Iterable[Table]:
     return read_tables(path, "the list", is_header, "name,part,extension,points,adjustment,reason")
 
 
-def _read(path: Path, table: Table, rules: Rules, facts: Facts) -> tuple[Exceptions, list[str]]:
+def _read(path: Path, table: Table, rules: Rules, facts: Facts) -> tuple[Exceptions, list[str], list[tuple[str, str]]]:
+    """Returns the exceptions, the warnings, and (part, warning) for each line that applies to nobody."""
     table.check_once(path, _COLUMNS)
     notes = table.ignored(path, _COLUMNS.__contains__)
     names_in = functools.cache(lambda part: _Names(facts, part))
     counted, titles, teams_in = facts.counted(), facts.roster.titles(), functools.cache(facts.roster.teams_in)
     found: Exceptions = {}
+    unapplied = []
     with_points = {
         (key, part)
         for row in table.rows
@@ -118,19 +128,23 @@ def _read(path: Path, table: Table, rules: Rules, facts: Facts) -> tuple[Excepti
             meant = names_in(part).meant_by(row)
             if not meant:
                 name = name_in(row)
-                notes.append(
+                why = (
                     f"{row.where} has no effect: no submission or list of students has the name "
                     f"{name}{near(name, titles.values())}"
                 )
+                notes.append(why)
+                unapplied.append((part, why))
             for key in meant:
                 if part not in counted.get(key, {}):
                     team, who = teams_in(part).get(key), plain(titles[key])
                     if team is not None and part in facts.work.get(team.author, {}) and (key, part) not in with_points:
-                        notes.append(
+                        why = (
                             f"{row.where} has no effect: in {part}, {who} gets the points of the team "
                             f"{plain(team.name)}; to change the whole team's points, write the team's name in this "
                             "line; to change only this student's points, grade the part again with --teams"
                         )
+                        notes.append(why)
+                        unapplied.append((part, why))
                         continue
                     if not row.cells.get(EXTENSION):
                         notes.append(
@@ -139,7 +153,7 @@ def _read(path: Path, table: Table, rules: Rules, facts: Facts) -> tuple[Excepti
                         )
                 allowed, stored = found.setdefault(key, {}), facts.exceptions.get(key, {}).get(part, Allowance())
                 allowed[part] = _with_line(allowed.get(part, Allowance()), row, part, rules, stored)
-    return found, notes
+    return found, notes, unapplied
 
 
 def _parts_in(row: SheetRow, rules: Rules) -> list[str]:

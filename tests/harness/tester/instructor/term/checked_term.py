@@ -135,10 +135,11 @@ class CheckedTerm:
         has_reports = self.kind in ("Moodle", "Canvas")
         options = {"teams": teams and system.team_list(of), "missing_as_zero": zero, "with_reports": has_reports}
         self._note(f"upload {of.part}: {book!r} {options}")
-        filled = self._run(people, lambda names: self.course.upload(of.part, book, names=names, **options))
-        self._note(str(filled.notes))
         if teams:
             self._set_teams(of)
+        self._remove_idle_lines(of)
+        filled = self._run(people, lambda names: self.course.upload(of.part, book, names=names, **options))
+        self._note(str(filled.notes))
         withheld = self.model.overspent(self.seen) if self.kind == "Moodle" else set()
         points = self.model.upload(of.part, of.people, withheld)
         people = self._without_ungraded(of, points)
@@ -161,6 +162,15 @@ class CheckedTerm:
             self._shown = self.model.points()
         else:
             self._compare_changes(filled.notes, "")
+
+    def _remove_idle_lines(self, of: Assignment) -> None:
+        """Removes the exceptions that would stop an upload: those of a member who gets the points of a team's row."""
+        model, part = self.model, of.part
+        for line in [it for it in model.lines if it.part == part]:
+            team = model.teams.get((line.who, part))
+            has_own_row = model.work_of(line.who, part) or model.values(line.who, part, "points")
+            if (team, part) in model.work and not has_own_row:
+                model.lines.remove(line)
 
     def _without_ungraded(self, of: Assignment, points: dict[int, Decimal | None]) -> list[Person]:
         """Returns the class without those whose work is not graded yet. Moodle shows that work, so they get no 0."""
