@@ -35,6 +35,7 @@ __all__ = [
     "UNCOUNTED",
     "assignment_id",
     "columns_to_upload",
+    "is_earlier_file",
     "is_export",
     "is_gradebook",
     "is_test_student",
@@ -83,6 +84,12 @@ def owners_in(names: Iterable[str]) -> dict[str, Owner]:
             owners[name] = Owner(found["student"], NAME, found["number"], found["late"] is not None)
             files += [found["file"]] if found["file"] else []
     return owners if len(files) == len(set(files)) else {}  # numbers that repeat are dates or the like
+
+
+def is_earlier_file(name: str, other_name: str) -> bool:
+    """Whether two names of downloaded files show that the first was uploaded earlier. Canvas counts its files up."""
+    numbers = [int(found["file"]) for found in map(_FILE.fullmatch, (name, other_name)) if found and found["file"]]
+    return len(numbers) == 2 and numbers[0] < numbers[1]
 
 
 def joined_names(name: str) -> list[str]:

@@ -7,12 +7,15 @@ from dataclasses import replace
 
 from msgspec import structs
 
+from labrpc.errors import UsageError
 from tester.base.text import some
 from tester.course.rules.course_rules import Rules
 from tester.course.rules.days_late import shown_days
+from tester.course.submission.read_submission import differing_files
 from tester.course.submission.submission import Refusal, Submission
 from tester.instructor.intake.one_for_each_student import Taken
 from tester.instructor.lists.safe_text import plain
+from tester.instructor.platforms import canvas
 from tester.instructor.term.class_input import ClassInput
 from tester.instructor.term.facts import SECOND, Facts, Work
 from tester.instructor.term.lateness import ON_TIME, HandInTime, Times, is_reopened
@@ -67,7 +70,13 @@ def record_work(
     """Stores the submissions of `download` in `facts`.
 
     Returns a warning for each stored submission that is replaced, since the replacement may be an older version.
+
+    Raises:
+        UsageError: a submission is known not to be newer than the one that it would replace.
     """
+    # With --only, the user asks to discard what is stored. With --at-deadline, an earlier commit may be the right one.
+    if not request.only and not request.at_deadline:
+        _check_nothing_older(facts, download, times, rules.parts, repairs)
     before = facts.counted()
     titles = facts.roster.titles()
     _drop_work(facts, _obsolete_keys(facts, download, times, only=request.only), rules.parts)
@@ -83,6 +92,42 @@ def record_work(
             facts.contested.pop((key, part), None)  # the new submission settles which of two earlier ones counts
     facts.check_uncontested()
     return _replacements(before, facts.counted(), titles, rules, is_dry_run=request.dry_run)
+
+
+def _check_nothing_older(
+    facts: Facts, download: Mapping[str, Taken], times: Times, parts: Sequence[str], repairs: Repairs
+) -> None:
+    older_keys = [
+        key
+        for key, taken in download.items()
+        if any(_is_older(taken, times[key], facts.work.get(key, {}).get(part), repairs) for part in parts)
+    ]
+    if older_keys:
+        titles = facts.roster.titles()
+        raise UsageError(
+            f"this download would replace the graded work of {some([plain(titles[key]) for key in older_keys])} by "
+            "other files that were not submitted later; download the submissions and the list of late work again; to "
+            "replace the graded work anyway, grade each of these submissions on its own, or add --only"
+        )
+
+
+def _is_older(taken: Taken, time: HandInTime | None, stored: Work | None, repairs: Repairs) -> bool:
+    """Whether `taken` has other files than `stored`, but was not submitted later. A repair is never older."""
+    if stored is None or repairs.is_by_hand(taken, stored) or _is_same_upload(stored, taken.result):
+        return False
+    at = time.arrival.at if time else None
+    if at is None or stored.arrival.at is None:
+        return canvas.is_earlier_file(taken.handed_in, stored.handed_in)
+    if at == stored.arrival.at:
+        # Either the download or the list is out of date, unless a refused upload was corrected or is read differently.
+        return isinstance(stored, Submission) and isinstance(taken.result, Submission)
+    return at < stored.arrival.at
+
+
+def _is_same_upload(stored: Work, new: Work) -> bool:
+    if isinstance(stored, Submission) and isinstance(new, Submission):
+        return not differing_files(stored, new)
+    return isinstance(stored, Refusal) and isinstance(new, Refusal) and stored.content == new.content
 
 
 def _obsolete_keys(facts: Facts, download: Mapping[str, Taken], times: Times, *, only: bool) -> list[str]:

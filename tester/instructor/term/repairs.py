@@ -5,7 +5,7 @@ then graded again, the fixed copy still counts.
 
 A new submission counts as a repair in two cases: the upload that it replaces earned no points, or the new submission
 did not come from a download. The replaced upload is then remembered, so that it cannot displace the repair later. In
-all other cases the most recently graded download counts, so grading the wrong download can be undone.
+all other cases the most recently graded download counts, unless `record_work` refuses it as older.
 """
 
 from __future__ import annotations
@@ -89,7 +89,7 @@ class Repairs:
         marks = self._facts.replaced.get(key, {}).pop(part, [])
         if old is None or isinstance(new, Refusal):
             return new
-        is_by_hand = self._is_by_hand(taken, old)
+        is_by_hand = self.is_by_hand(taken, old)
         marks = self._replaced_uploads(old, new, part, marks, is_by_hand=is_by_hand)
         if _lacks_system_name(taken, old):
             new = replace(new, handed_in=old.handed_in)
@@ -100,7 +100,7 @@ class Repairs:
                 new = replace(new, arrival=old.arrival, days_late=old.days_late)
         return new
 
-    def _is_by_hand(self, taken: Taken, old: Work) -> bool:
+    def is_by_hand(self, taken: Taken, old: Work) -> bool:
         """Whether the instructor has supplied `taken` in place of `old`, as opposed to downloading it."""
         if _lacks_system_name(taken, old):
             return True

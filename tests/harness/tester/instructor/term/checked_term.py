@@ -63,8 +63,11 @@ class CheckedTerm:
         self._titles: dict[str, Row] = {name: team for team in TEAMS for name in (team, team.replace("-", ""))}
         Store(folder / "grades").close()
 
-    def grade(self, of: Assignment, files: Sequence[Sent], kind: str, *, teams: bool, listed: bool, only: bool) -> None:
-        """Grades `files` with a list of late students of this `kind`. The flags add --teams, --class-list, --only."""
+    def grade(self, of: Assignment, files: Sequence[Sent], kind: str, *, teams: bool, listed: bool, only: bool) -> bool:
+        """Grades `files` with a list of late students of this `kind`. The flags add --teams, --class-list, --only.
+
+        Returns False if the download is rightly refused as outdated.
+        """
         system, model, part, is_export = self.system, self.model, of.part, kind.startswith("export")
         options = {
             "submitted": system.late_list(of, kind, files),
@@ -76,9 +79,14 @@ class CheckedTerm:
         people = self._mentioned(of, download, is_class_listed=is_export or teams or listed)
         named = [system.file(of, it) for it in files]
         self._note(f"grade {part}: {[(it.name, str(it.points)) for it in named]} {options}")
-        said = self._run(
-            people, lambda it: self.course.grade(part, named, system.folder(part), names_file=it, **options)
-        )
+
+        def command(names: str) -> list[str]:
+            return self.course.grade(part, named, system.folder(part), names_file=names, **options)
+
+        if not only and model.is_outdated(part, download):
+            self._check_refused(command)
+            return False
+        said = self._run(people, command)
         knows_teams = teams or (is_export and self.kind in ("Moodle", "GitHub"))
         if knows_teams:
             self._set_teams(of)
@@ -87,10 +95,11 @@ class CheckedTerm:
         model.grade(part, download, only=only)
         if not knows_teams and self._has_unshared_team(download, part):
             self.upload(of, teams=True, after_grading=True)  # only this tells the tester that these are teams
-            return
+            return True
         self._compare_tables()
         self._compare_changes(said, part)
         self._compare_missing(said, part)
+        return True
 
     def _plain_download(self, of: Assignment, files: Sequence[Sent], *, has_times: bool) -> dict[Row, Work]:
         """Returns `files` as the model takes them. Gradescope gives each member of a team a copy."""
@@ -98,7 +107,8 @@ class CheckedTerm:
         for it in files:
             time = (it.at, 0) if has_times else (None, of.delay(it))
             rows = [each.number for each in of.authors[it.author]] if self.kind == "Gradescope" else [it.author]
-            download |= dict.fromkeys(rows, Work(it.number, it.points, *time, due_then=self.model.due[of.part]))
+            file = it.number if self.kind == "Canvas" else None
+            download |= dict.fromkeys(rows, Work(it.number, it.points, *time, self.model.due[of.part], file))
         return download
 
     def _mentioned(self, of: Assignment, download: dict[Row, Work], *, is_class_listed: bool) -> list[Person]:
@@ -312,6 +322,16 @@ class CheckedTerm:
             result = command(table("name,student", names.items()) if names else "")
         self._accepted = {it for it in self.model.lines if it.part in self.model.graded and it.who in self.seen}
         return result
+
+    def _check_refused(self, command: Callable[[str], object]) -> None:
+        before = self.course.stored()
+        self._write_rules()
+        try:
+            command("")
+        except UsageError:
+            compare("a refused command has stored something", self.course.stored() != before, False)
+        else:
+            raise Mismatch("class.csv: an older download has replaced newer work")
 
     def _doubtful(self, people: Iterable[Person]) -> dict[str, str]:
         """Returns id -> the student's name, for each new id that comes with a known name whose owner is absent."""

@@ -17,6 +17,7 @@ from decimal import ROUND_HALF_UP, Decimal
 from pathlib import Path
 from tempfile import TemporaryDirectory
 
+from labrpc.errors import UsageError
 from tester.instructor.results.gradebook import Filled
 from tests.harness.tester.instructor.term.checked_term import check_row, compare
 from tests.harness.tester.instructor.term.course_systems import table, time_of
@@ -44,6 +45,8 @@ class Graded:
     points: Decimal
     days: int
     is_draft: bool
+    version: int
+    at: int
 
 
 @dataclass
@@ -191,15 +194,35 @@ class MoodleTerm:
             return
         only = is_new and self.random.random() < 0.2
         self.note(f"grade {part.name}, {only=}: {[*part.download.values()]}\n{part.worksheet()}")
-        self.note(str(self.course.grade(part.name, [*part.download.values()], submitted=part.worksheet(), only=only)))
+        try:
+            said = self.course.grade(part.name, [*part.download.values()], submitted=part.worksheet(), only=only)
+        except UsageError as error:
+            compare(f"nothing is ambiguous, but: {error}", True, self.must_stop(part, only=only))
+            return
+        self.note(str(said))
+        compare("class.csv: the command goes on", True, not self.must_stop(part, only=only))
         part.was_anonymous = part.is_anonymous
         for author, file in part.download.items():
-            old, status = part.graded.get(author), part.attempts[author].status
+            old, attempt = part.graded.get(author), part.attempts[author]
+            status = attempt.status
             days = min(-(-part.delay(person) // DAY) for person in PEOPLE if part.author(person) == author)
             if status == "Reopened":
-                part.graded[author] = replace(old or Graded(FULL, 0, False), points=file.points)
+                part.graded[author] = replace(old, points=file.points, version=file.version)
             elif status.startswith("Submitted") or old is None or old.is_draft:
-                part.graded[author] = Graded(file.points, days, status.startswith("Draft"))
+                part.graded[author] = Graded(file.points, days, status.startswith("Draft"), file.version, attempt.at)
+
+    def must_stop(self, part: Part, *, only: bool) -> bool:
+        """Whether the download has work whose time is unknown, or other work than was graded without a later time."""
+        for author, file in part.download.items():
+            old, attempt = part.graded.get(author), part.attempts[author]
+            if old is None:
+                if attempt.status == "Reopened":
+                    return True
+                continue
+            counts = attempt.status.startswith("Submitted") or (attempt.status.startswith("Draft") and old.is_draft)
+            if counts and not only and file.version != old.version and attempt.at <= old.at:
+                return True
+        return False
 
     def upload(self, part: Part, _: str) -> None:
         if not part.graded:

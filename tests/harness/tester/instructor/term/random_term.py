@@ -126,9 +126,9 @@ class RandomTerm:
         only = self.chance(0.1) and self.term.seen.keys() <= of.people.keys()
         if teams and not any(it.author in TEAMS for it in files):
             return  # a list of teams that fits no submission is taken for a mistake
-        self.term.grade(of, files, kind, teams=teams, listed=only or self.chance(0.1), only=only)
-        self.last_graded[part] = of
-        self.known_dates.add((part, due))
+        if self.term.grade(of, files, kind, teams=teams, listed=only or self.chance(0.1), only=only):
+            self.last_graded[part] = of
+            self.known_dates.add((part, due))
 
     def repair(self, part: str) -> None:
         """Repairs refused work, or work that has lost points."""
