@@ -401,8 +401,8 @@ def _take_repository(path: Path, parts: Collection[str], rev: str, until: float 
     taken = _taken(path.resolve().name.removesuffix(".git"), read_work(source, parts))
     if rev in ("", "HEAD"):
         taken = _note_other_branches(taken, path, parts)
-    if rev in ("", "HEAD") and until is None and (path / ".git").is_dir():
-        return _note_uncommitted(taken, take_folder(path, parts=parts))
+    if not rev and until is None and (path / ".git").is_dir():
+        return _refuse_uncommitted(taken, take_folder(path, parts=parts))
     return taken
 
 
@@ -422,16 +422,26 @@ def _note_other_branches(taken: Taken, path: Path, parts: Collection[str]) -> Ta
     return replace(taken, result=replace(result, notes=(*result.notes, note)))
 
 
-def _note_uncommitted(taken: Taken, beside: Submission | Refusal) -> Taken:
-    """Adds a note to `taken` if the working tree differs from the graded commit.
+def _refuse_uncommitted(taken: Taken, beside: Submission | Refusal) -> Taken:
+    """Returns a refusal if the working tree differs from the commit in `taken`, because either may be the work.
 
-    The student may then have forgotten to commit. `beside` is the result of reading the working tree.
+    `beside` is the result of reading the working tree.
     """
     result = taken.result
-    if isinstance(result, Refusal) or not (paths := differing_files(result, beside)):
+    if isinstance(result, Refusal) or not (paths := differing_files(_with_lf(result), _with_lf(beside))):
         return taken
-    note = f"the last commit is graded, but {paths[0]} in the folder differs from it"
-    return replace(taken, result=replace(result, notes=(*result.notes, note)))
+    reason = one_line(
+        f"{paths[0]} in the folder differs from the last commit; to grade the files, remove the folder .git; to grade "
+        "the commit, give `tester grade` the repository as PATH@HEAD"
+    )
+    return replace(taken, result=Refusal(result.name, reason, result.original))
+
+
+def _with_lf(work: Submission | Refusal) -> Submission | Refusal:
+    """Returns `work` with Unix line ends, because git may convert the line ends when it checks out a file."""
+    if isinstance(work, Refusal):
+        return work
+    return replace(work, files={path: source.replace(b"\r\n", b"\n") for path, source in work.files.items()})
 
 
 # ------------------------------------------------------------------ reading one submission

@@ -268,7 +268,7 @@ def test_what_is_not_taken_is_named(folder, students):
     (make / "readme.md").write_text("")
     result = command_line("grade", make, "--parts", "2A", "--runs", 1, "--seeds", "seeds", "--out", "out", "-n", 1)
     assert "ignored: class/readme.md; only folders, archives" in result.stderr.replace(f"{folder}/", "")
-    assert "ann: the last commit is graded, but raft/later.py in the folder differs from it" in result.stderr
+    assert "refused: ann: raft/later.py in the folder differs from the last commit" in result.stderr
 
 
 @pytest.mark.slow

@@ -36,11 +36,10 @@ def commit(path: Path, text: str) -> None:
     git(path, "commit", "-q", "-m", text)
 
 
-def test_of_a_repository_the_commit_counts_not_the_folder(repository, tmp_path):
+def test_of_a_repository_the_commit_counts_unless_the_folder_differs(repository, tmp_path):
     (repository / "raft" / "later.py").write_text("uncommitted")
-    forgotten = submission(repository)
-    assert forgotten.files == GOOD
-    golden("\n".join(forgotten.notes))
+    golden(reason(repository))
+    assert submission(f"{repository}@HEAD").files == GOOD
     assert "raft/later.py" in take_folder(repository).files, "tester check takes the folder"
     commit(repository, "second")
     assert set(submission(repository).files) == {*GOOD, "raft/later.py"}
@@ -51,6 +50,20 @@ def test_of_a_repository_the_commit_counts_not_the_folder(repository, tmp_path):
     assert (bare.name, bare.files) == ("bare", submission(repository).files)
     (taken,) = take_all([str(repository)])
     assert taken.committed_at == 1790942400.0  # as GIT says
+
+
+@pytest.mark.parametrize("is_staged", [False, True], ids=["edited", "staged"])
+def test_an_uncommitted_edit_is_refused(repository, is_staged):
+    (repository / min(GOOD)).write_text("edited = True")
+    if is_staged:
+        git(repository, "add", "-A")
+    assert "differs from the last commit" in reason(repository)
+
+
+def test_a_clone_whose_line_ends_git_has_converted_is_graded(repository, tmp_path):
+    git(tmp_path, "clone", "-q", "-c", "core.autocrlf=true", str(repository), "clone")
+    assert take_folder(tmp_path / "clone").files != GOOD
+    assert submission(tmp_path / "clone").files == GOOD
 
 
 def test_a_revision_that_is_not_there_is_refused(repository):
