@@ -176,6 +176,7 @@ def fill(
     missing_as_zero: bool = False,
     with_comments: bool = False,
     all_rows: bool = False,
+    old_tests: bool = False,
 ) -> Filled:
     """Reads a course system's list of students, and returns it with the points of `parts` filled in.
 
@@ -192,6 +193,7 @@ def fill(
         missing_as_zero: whether to write 0 into the empty cells of students without a submission.
         with_comments: whether to upload Moodle's feedback comments too, each with a summary of the points.
         all_rows: whether to write also the grades that an earlier upload makes needless or harmful.
+        old_tests: whether to accept points from tests that have changed since the grading.
 
     Raises:
         UsageError: the results, a part or the column does not exist; the column's maximum differs from that of the
@@ -203,6 +205,8 @@ def fill(
             upload.check_no_key_ignored(of=most, column=column, names=names)
         of = _full_points(upload, parts, most)
         export = _read_export(gradebook, upload, teams, column, parts)
+        if upload.outdated and not old_tests:
+            raise UsageError(f"{upload.outdated[0]}; grade that work again, or add --old-tests to keep these points")
         out_of = None if most is None else Decimal(str(most))
         scale = Scale(tuple(sorted(parts)), out_of, is_capped=export.is_moodle)
         export.check_maximum(scale.most(of))
@@ -413,6 +417,14 @@ def gradebook_command(
             "student's attempts at the assignment.",
         ),
     ] = False,
+    old_tests: Annotated[
+        bool,
+        typer.Option(
+            "--old-tests",
+            help="Write the stored points although the tests have changed since the grading, for example because you "
+            "have upgraded raftlab.",
+        ),
+    ] = False,
 ) -> None:
     """Enter the points in a gradebook from Moodle or Canvas.
 
@@ -458,6 +470,7 @@ def gradebook_command(
         missing_as_zero=missing_as_zero,
         with_comments=comments,
         all_rows=all_rows,
+        old_tests=old_tests,
     )
     err = Console(stderr=True, highlight=False)
     written = _write_list(err, found, gradebook, out)

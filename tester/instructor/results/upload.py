@@ -79,6 +79,8 @@ class Upload:
         self._overspent: dict[tuple[str, str], str] = {}
         self.students: list[Student | None] = []
         """The roster entry for each row of the gradebook, or None for a row without one. Set by `match`."""
+        self.outdated: list[str] = []
+        """A message for each part whose tests have changed since it was graded. Set by `match`."""
 
     def check_no_key_ignored(self, **options: object) -> None:
         """Raises `UsageError` if the course file sets one of the `options` that a command without --course omits."""
@@ -132,7 +134,7 @@ class Upload:
         self._overspent = overspent(self._facts, self.rules, self.points)
         # Without the course file that a part was graded with, the course's own tests would seem to be gone.
         known = [part for part in self._parts if (part in self._file.parts) == (self._path is not None)]
-        self.notes += outdated_results(self._store, known, self.points.scores.values())
+        self.outdated = outdated_results(self._store, known, self.points.scores.values())
 
     def _keys_of_rows(self, rows: Sequence[SheetRow]) -> list[dict[str, str]]:
         """Returns the result of `match`. Raises `UsageError` if two rows would get the same student's points."""

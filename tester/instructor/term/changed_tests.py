@@ -29,7 +29,7 @@ def record_tests(store: Store, parts: Iterable[str], digests: Collection[str]) -
 
 
 def outdated_results(store: Store, parts: Collection[str], scores: Collection[SubmissionScore]) -> list[str]:
-    """Returns a warning for each of `parts` whose tests have changed since some of the `scores` were earned.
+    """Returns a message for each of `parts` whose tests have changed since some of the `scores` were earned.
 
     The course of these parts must be the current one. Older gradings have no version, so their tests never count as
     changed.
@@ -42,7 +42,7 @@ def outdated_results(store: Store, parts: Collection[str], scores: Collection[Su
         if names := [plain(score.original) for score in outdated]:
             warnings.append(
                 f"the tests of {part}, or their data, have changed since the work of {some(names)} was graded, so "
-                f"these points come from the old tests; to use the new tests, grade {part} again before you upload"
+                f"these points come from the old tests"
             )
     return warnings
 

@@ -226,7 +226,7 @@ def test_a_term_remembers_its_upload_and_does_not_undo_a_grade_that_was_edited_s
     worksheet, upload = Path("2A/worksheet.csv"), Path("2A/upload.csv")
     worksheet.write_text(worksheet.read_text().replace(",,100", ",95.00,100", 1))
     upload.unlink()
-    run_tester("gradebook", "--parts", "2A")
+    run_tester("gradebook", "--parts", "2A", "--old-tests")
     assert column_of("2A/upload.csv", "Grade", "Full name") == {"bo": "75"}
 
 
@@ -243,7 +243,7 @@ def test_a_term_keeps_the_cost_of_its_risks(enter):
     """Bo has failed three tests of 5 points. Only one of these runs was harmless, and it costs half."""
     enter("0.7.0/term")
     Path("2A/upload.csv").unlink()
-    succeed("gradebook --parts 2A")
+    succeed("gradebook --parts 2A --old-tests")
     assert column_of("2A/upload.csv", "Grade", "Full name") == {"ann": "80", "bo": "79.17"}
 
 
@@ -252,7 +252,7 @@ def test_a_term_keeps_the_cost_of_its_risks(enter):
 def test_a_term_with_a_harmful_risk_gives_the_same_upload(enter, course, grade):
     enter(course)
     Path("2A/upload.csv").unlink()
-    succeed("gradebook --parts 2A")
+    succeed("gradebook --parts 2A --old-tests")
     assert column_of("2A/upload.csv", "Grade", "Full name") == {"ann": "80", "bo": grade}
 
 

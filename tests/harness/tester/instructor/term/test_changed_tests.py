@@ -16,13 +16,18 @@ from tests.harness.tester.instructor.term.quick_commands import File
 
 
 @pytest.mark.slow
-def test_a_changed_test_is_named_for_its_part_until_everybody_is_graded_again(course, monkeypatch):
+def test_a_changed_test_stops_the_upload_of_its_part_until_everybody_is_graded_again(course, monkeypatch):
     tests = [SimpleNamespace(part=part, path=course.write(f"test_{part}.py", "assert 1")) for part in ("2A", "2B")]
     ann, bo = File("Ann"), File("Bo", version=1)
 
     def outdated(part: str) -> list[str]:
-        notes = [note for note in course.upload(part, f"name,{part}\nAnn,\nBo,").notes if "old tests" in note]
-        return [name for name in ("Ann", "Bo") for note in notes if name in note]
+        book = f"name,{part}\nAnn,\nBo,"
+        assert course.upload(part, book, old_tests=True).count == 2
+        try:
+            course.upload(part, book)
+        except UsageError as error:
+            return [name for name in ("Ann", "Bo") if name in str(error)]
+        return []
 
     with monkeypatch.context() as patch:
         patch.setattr(changed_tests, "all_tests", lambda: tests)
