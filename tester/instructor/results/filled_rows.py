@@ -47,11 +47,6 @@ _WRITTEN_IN_DOUBT = (
     "cannot tell which of the earlier files from `tester gradebook` you uploaded, so these students' grades are "
     "written again: {}; look at their earlier attempts in Moodle before you upload"
 )
-_UNRECORDED = (
-    "the new file may overwrite grades that were changed by hand: {}; somebody seems to have uploaded grades before, "
-    "but this results folder has no record of an upload; to keep a student's current grade, delete that student's "
-    "line before you upload"
-)
 _REPEATED = (
     "these students' grades are written again, because the exported list does not show the grades from the earlier "
     "upload file: {}. If you have uploaded those grades, export the list again and repeat this command"
@@ -101,8 +96,6 @@ class FilledRows:
         self._is_moodle, self._is_canvas = moodle.is_worksheet(table.columns), canvas.is_export(table)
         self.is_own_list = not (self._is_moodle or self._is_canvas)
         self._is_written_file = is_written_file and not self.is_own_list
-        self._has_unrecorded_grade = False
-        """Whether the table has a student's correct grade, although this results folder has never written it."""
         self._names: dict[Held | str, list[str]] = defaultdict(list)
         """The students to name in each message that is about several of them."""
         self.lines: dict[str, tuple[str, ...]] = {}
@@ -118,8 +111,6 @@ class FilledRows:
         titles = self._upload.matcher.facts.roster.titles()
         cells = self._exported_cells(rows)
         self._written = WrittenGrades(self._store, self._assignment, cells, is_canvas=self._is_canvas)
-        if self.is_own_list and not self._written.is_any_shown:  # this is not the list that was filled before
-            self._all_rows = True
         for row, cell, keys, student in zip(rows, cells, keys_of_rows, students, strict=True):
             name = plain(titles[student.key]) if student and student.key in titles else name_in(row)
             if keys and student:
@@ -157,13 +148,11 @@ class FilledRows:
             return [text.format(names[text]) for text in texts if text in names]
 
         self.earlier = [text.format(names[held]) for held, text in _WHY_HELD.items() if held in names]
-        is_any_withheld = any(held in names for held in _WHY_HELD.keys() - {Held.PRESENT})
+        is_any_withheld = any(held in names for held in Held if held is not Held.PRESENT)
         if is_any_withheld and _WITHHELD_IN_DOUBT not in names:  # that message mentions --all-rows itself
             self.earlier.append(_ALL_ROWS)
         self.earlier += messages(_REPEATED, _USES_ATTEMPT)
         self.left_out += messages(_WITHHELD_IN_DOUBT, _WRITTEN_IN_DOUBT)
-        if self._has_unrecorded_grade:
-            self.left_out += messages(_UNRECORDED)
         if self._reports and self._reports.untold:
             self.notes.append(_UNTOLD.format("; ".join(self._reports.untold), self._store.path.parent / "submissions"))
 
@@ -236,9 +225,7 @@ class FilledRows:
         # The doubts and risks are about the earlier uploads, so they are found before `offer` records this one.
         is_in_doubt = self._written.is_in_doubt(cell, grade, work)
         risks = self._risks(cell, grade, work, is_in_doubt=is_in_doubt)
-        if self._is_unrecorded(cell) and cell.shows(grade):
-            self._has_unrecorded_grade = True
-        held = self._written.offer(cell, grade, work)
+        held = self._written.offer(cell, grade, work, overwrites=self._all_rows)
         if held is Held.PRESENT and not self._is_moodle:  # only in Moodle can a repeated grade open a new attempt
             held = None
         if held is None or self._all_rows:
@@ -258,17 +245,13 @@ class FilledRows:
             _REPEATED: self._must_ask and self._written.is_repeat(cell, grade),
             _USES_ATTEMPT: self._written.is_on_ungraded_attempt(cell, work),
             _WRITTEN_IN_DOUBT: self._must_ask and is_in_doubt,
-            _UNRECORDED: self._is_unrecorded(cell) and not cell.shows(grade),
         }
         return [text for text, applies in risks.items() if applies]
-
-    def _is_unrecorded(self, cell: Cell) -> bool:
-        """Returns whether `cell` has a grade, although this results folder has never written one for it."""
-        return self._must_ask and self._written.is_first(cell) and bool(cell.number)
 
     def _hold(self, held: Held, cell: Cell, name: str, grade: Decimal) -> None:
         if held is Held.CONFLICT:
             assert cell.number is not None
+            self._names[held].append(name)
             points = cell.number * self._of / self._scale.out_of if self._scale.out_of else cell.number
             self.left_out.append(
                 f"{name}: the grade was changed to {cell.number} in the gradebook, so the computed grade "

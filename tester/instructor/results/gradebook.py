@@ -413,7 +413,7 @@ def gradebook_command(
         typer.Option(
             "--all-rows",
             help="Write every student's grade, even if it was uploaded before. Uploading the file then overwrites "
-            "any grades that somebody has changed in your course system. In Moodle, the upload can use up one of a "
+            "any grades that somebody has entered in your course system. In Moodle, the upload can use up one of a "
             "student's attempts at the assignment.",
         ),
     ] = False,
@@ -437,7 +437,7 @@ def gradebook_command(
     For Moodle and Canvas, the new file lists only the students who get points,
     so uploading it does not change anyone else's grade. In any other list, only
     the cells of the points change. A cell that contains text, such as EX for an
-    excused student, is not overwritten.
+    excused student, or a grade that was entered by hand, is not overwritten.
 
     Before you upload grades a second time, export the list of students again.
     The command then keeps any grade that somebody has changed since your upload.

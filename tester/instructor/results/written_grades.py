@@ -105,9 +105,6 @@ class WrittenGrades:
         cells: the cells of all students in the current export.
         is_canvas: whether only the ID at the end of `assignment` counts. It stays when a teacher renames the
             assignment. Moodle's worksheet has no such ID, but its students get new numbers in each assignment.
-
-    Attributes:
-        is_any_shown: whether a cell holds a grade other than 0 that was written for it.
     """
 
     def __init__(self, store: Store, assignment: str, cells: Iterable[Cell], *, is_canvas: bool = False) -> None:
@@ -117,9 +114,6 @@ class WrittenGrades:
         self._written = self._all.setdefault(assignment, {})
         self._file = max((old.file for old in self._written.values()), default=0) + 1
         known = [(self._written[cell.student], cell) for cell in cells if cell.student in self._written]
-        self.is_any_shown = any(
-            grade and cell.shows(grade) for old, cell in known for grade in (old.grade, *old.earlier)
-        )
         self._uploads = _uploads_by_file(known)
 
     def save(self, store: Store) -> None:
@@ -129,10 +123,6 @@ class WrittenGrades:
         """Returns a cell of a file that we wrote as it was in the export from which that file was made."""
         old = self._written.get(cell.student)
         return cell if old is None else Cell(cell.student, old.found, old.attempt)
-
-    def is_first(self, cell: Cell) -> bool:
-        """Whether no grade has been written for `cell` yet."""
-        return cell.student not in self._written
 
     def is_in_doubt(self, cell: Cell, grade: Decimal, work: str) -> bool:
         """Whether the right treatment of `grade` depends on an upload that the export neither proves nor rules out."""
@@ -159,12 +149,15 @@ class WrittenGrades:
         old = self._written.get(cell.student)
         return old is not None and not old.work and self._why_held(old, cell, Decimal(0), "") is Held.REOPENED
 
-    def offer(self, cell: Cell, grade: Decimal, work: str) -> Held | None:
+    def offer(self, cell: Cell, grade: Decimal, work: str, *, overwrites: bool = False) -> Held | None:
         """Returns why `grade` must be left out, or None if it must be written. Records what the export shows.
 
-        `work` identifies the submissions that have earned the grade, as in `Written`.
+        `work` identifies the submissions that have earned the grade, as in `Written`. A number that the cell had
+        before any grade was written was entered by hand, so it stays unless the caller `overwrites` such grades.
         """
         old = self._written.get(cell.student)
+        if old is None and cell.number not in (None, grade) and not overwrites:
+            return Held.CONFLICT
         held = None if old is None else self._why_held(old, cell, grade, work)
         if held is Held.PRESENT:
             self._written[cell.student] = Written(grade, work, attempt=cell.attempt, has_arrived=True)

@@ -146,7 +146,7 @@ def test_a_mistake_of_the_user_is_told(tmp_path, options, expected):
 def test_points_are_scaled_on_request(tmp_path):
     (tmp_path / "book.csv").write_text(CANVAS)
     grades = graded(tmp_path / "g", {"Jane Doe": ""})
-    found = fill(tmp_path / "book.csv", grades=grades, parts=["2A"], column="Lab 2B (4712)", most=40)
+    found = fill(tmp_path / "book.csv", grades=grades, parts=["2A"], column="Lab 2B (4712)", most=40, all_rows=True)
     assert [line[-1] for line in found.lines] == ["Lab 2B (4712)", "40.00", "26.67"]
 
 
@@ -244,7 +244,7 @@ def test_the_members_of_a_gradescope_team_are_found_by_their_ids(tmp_path):
 def test_what_is_in_a_cell_is_kept_or_named(tmp_path):
     book = in_canvas("ann,1,,A,EX", "bob,2,,A,12.00", 'cid,3,,A,"30,00"', "dee,4,,A,N/A")
     points, found = filled(tmp_path, book, dict.fromkeys(("ann", "bob", "cid", "dee"), ""))
-    assert (points, found.notes) == ({"2": "27", "3": "30"}, ("bob: 27 replaces 12.00",))
+    assert (points, found.notes) == ({"3": "30"}, ())
     golden("\n".join([text.partition(",")[0] for text in found.left_out]))
     shutil.rmtree(tmp_path / "g")
     locked = "Identifier,Full name,Grade,Grade can be changed,Last modified (grade)\nParticipant 1,ann,,No,-"

@@ -138,7 +138,7 @@ def test_the_xml_of_other_programs_is_filled(old, new):
 @pytest.mark.slow
 def test_a_cell_without_a_position_is_replaced_and_not_written_twice():
     book = class_book()
-    book.active["C2"] = 4711
+    book.active["C2"] = "-"
     book.active["D2"] = 77
     save(book)
     replace_in_sheet(rb' r="\w+"', b"")
@@ -146,7 +146,7 @@ def test_a_cell_without_a_position_is_replaced_and_not_written_twice():
     run("class.xlsx", "class.xlsx")
 
     assert values("A2:E2") == ["ann", 12.46, 20, 77, None]
-    assert b"4711" not in files_in("class.xlsx")[SHEET]
+    assert files_in("class.xlsx")[SHEET].count(b"<v>20</v>") == 1
 
 
 @pytest.mark.slow
@@ -252,7 +252,7 @@ def test_a_workbook_that_would_lose_something_is_left_alone(obstacle):
     before = Path("class.xlsx").read_bytes()
     Path("class-points.csv").write_text("something else")
 
-    golden(run("class.xlsx", "class.xlsx", code=1))
+    golden(run("class.xlsx", "class.xlsx", "--all-rows", code=1))
 
     assert Path("class.xlsx").read_bytes() == before
     assert Path("class-points.csv").read_text() == "something else"

@@ -227,14 +227,13 @@ class CheckedTerm:
         zero: bool,
         is_saved: bool,
     ) -> None:
-        """Only the grades change. One that was entered by hand stays, if the list has any that the tester wrote."""
+        """Only the grades change. One that was entered by hand stays."""
         before = [tuple(line) for line in csv.reader(book.splitlines())]
         compare("upload: the other cells", [it[:-1] for it in filled.lines], [it[:-1] for it in before])
         cells = {number: self.cells[number, of.part] for number in of.people}
-        was_filled = any(cell.grade and not cell.is_by_hand for cell in cells.values())
         for (number, cell), line in zip(cells.items(), filled.lines[1:], strict=True):
             grade = points.get(number, Decimal(0) if zero and not cell.grade else None)
-            is_kept = grade is None or (cell.is_by_hand and was_filled)
+            is_kept = grade is None or cell.is_by_hand
             compare(f"upload of {line[0]}", Decimal(line[-1]) if line[-1] else None, cell.grade if is_kept else grade)
             if not is_kept:
                 cell.write(grade, None, is_uploaded=is_saved)

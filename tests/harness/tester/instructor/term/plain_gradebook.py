@@ -39,9 +39,8 @@ class PlainCell:
             self.grade, self.is_by_hand = grade, False
 
     def edit(self, grade: Decimal) -> None:
-        """The teacher enters a grade, after the tester has written one."""
-        if self.written:
-            self.grade, self.is_by_hand = grade, True
+        """The teacher enters a grade."""
+        self.grade, self.is_by_hand = grade, True
 
     def must_write(self, points: Decimal, attempt: object, *, is_reopened: bool = False) -> bool | None:
         """Returns whether an upload must have `points`, or None if the exports cannot show what has happened."""

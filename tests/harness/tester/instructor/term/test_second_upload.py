@@ -66,7 +66,7 @@ def test_an_appeal_changes_one_grade_and_keeps_one_that_was_raised_by_hand(cours
 
 @systems
 def test_a_file_that_was_never_uploaded_is_written_again(course, book):
-    upload(course, book("", "12", ""))
+    upload(course, book("", "12", ""), all_rows=True)
     grades, said = upload(course, book("", "12", ""))
     assert grades == ALL
     assert "Ann; Bo; Cid" in said
@@ -126,19 +126,26 @@ def test_our_own_file_is_not_taken_for_an_export(course, book):
 @pytest.mark.parametrize(("title", "is_same"), [("Elections, 2A (7)", True), ("Lab 2A (8)", False)])
 def test_an_assignment_in_canvas_is_known_by_its_id(course, title, is_same):
     upload(course, canvas(*EMPTY))
-    grades, _ = upload(course, canvas("33.35", "33.35", "95").replace("Lab 2A (7)", f'"{title}"'))
-    assert ("Cid" not in grades) == is_same
+    appeal(course, "Cid")
+    grades, _ = upload(course, canvas(*ALL.values()).replace("Lab 2A (7)", f'"{title}"'))
+    assert ("Cid" in grades) == is_same  # in another assignment, somebody else has entered the 33.35
 
 
-@systems
-@pytest.mark.parametrize(("cells", "doubts"), [(("33.35", "", "95"), 1), (("33.35", "", "0"), 0), (("", "", "95"), 0)])
-def test_an_upload_from_another_results_folder_is_a_doubt_if_a_grade_differs(course, book, cells, doubts):
-    assert ["Cid" in text for text in course.upload("2A", book(*cells)).left_out] == [True] * doubts
+@pytest.mark.parametrize("book", [moodle, canvas, own_list])
+@pytest.mark.parametrize("by_hand", ["95", "0", "33"])
+def test_a_first_upload_keeps_a_grade_that_was_entered_by_hand(course, book, by_hand):
+    for _ in range(2):
+        filled = course.upload("2A", book("33.35", "", by_hand))
+        assert filled.count < len(PEOPLE)
+        assert not any("Cid" in line and "33.35" in line for line in filled.lines)
+        assert [text.partition(":")[0] for text in filled.left_out] == ["Cid"]
+    assert upload(course, book("33.35", "", by_hand), all_rows=True)[0] == ALL
 
 
-def test_another_own_list_gets_all_grades(course):
-    for cells in (EMPTY, ALL.values(), ("0", "0", "12")):
+def test_another_own_list_gets_all_grades_but_keeps_its_own_numbers(course):
+    for cells in (EMPTY, ALL.values(), EMPTY):
         assert upload(course, own_list(*cells)) == (ALL, "")
+    assert upload(course, own_list("", "0", "12"))[0] == {"Ann": "33.35", "Bo": "0", "Cid": "12"}
 
 
 def test_an_own_list_keeps_every_row_and_column(course):
