@@ -9,12 +9,12 @@ from decimal import Decimal
 
 from tester.course.runs.grades_database import Store
 from tester.course.runs.scores import Grade, Scale, SubmissionScore, shown
-from tester.instructor.intake.identity import owner_of, spellings
-from tester.instructor.intake.students_in_list import identity_in, name_in, numbers_in
+from tester.instructor.intake.students_in_list import name_in, numbers_in
 from tester.instructor.lists.number_formats import number_in
 from tester.instructor.lists.safe_text import plain
 from tester.instructor.lists.spreadsheet import SheetRow, Table
 from tester.instructor.platforms import canvas, moodle
+from tester.instructor.results.canvas_groups import possible_groups
 from tester.instructor.results.feedback import Reports, with_summary
 from tester.instructor.results.upload import Upload
 from tester.instructor.results.written_grades import Cell, Held, WrittenGrades
@@ -201,12 +201,12 @@ class FilledRows:
         self.lines[row.where] = _with_cell(line, self._at, shown(new))
         self.scores[score.name] = score
         self._note_surprises(row, name, score, grade)
-        if not self._has_team(keys):
-            self.notes += _team_warnings(row, score, student.name)
-
-    def _has_team(self, keys: Mapping[str, str]) -> bool:
-        students = self._upload.matcher.facts.roster.students
-        return any(students[key].is_team for key in keys.values())
+        self.notes += (
+            f"the submission {group} counts for {name_in(row)} alone, whose Canvas ID is in the file's name; if the "
+            "file is a team's work, name the members with --teams FILE before you upload; otherwise the other members "
+            "get this student's grade and report"
+            for group in possible_groups(upload, row, student, keys)
+        )
 
     def _note_surprises(self, row: SheetRow, name: str, score: SubmissionScore, grade: Grade) -> None:
         """Adds a note if the written `grade` is lower than the points, or if it replaces another grade."""
@@ -275,23 +275,6 @@ def _version_of(score: SubmissionScore) -> str:
     """Returns a text that changes when other files, or the same files with another time, count in `score`."""
     works = [(part.submission.digest, part.submission.arrival.at) for part in score.parts]
     return hashlib.sha256(repr(works).encode()).hexdigest()[:16]
-
-
-def _team_warnings(row: SheetRow, score: SubmissionScore, handle: str) -> list[str]:
-    """Returns a warning for each Canvas file whose name combines this student's ID with somebody else's name.
-
-    Such a file may be a team's work, since Canvas names a team's file with the ID of one member. `handle` is the
-    student's name in the roster.
-    """
-    return [
-        f"the submission {plain(owner.student)} counts for {name_in(row)} alone, whose Canvas ID is in the file's "
-        "name; if the file is a team's work, name the members with --teams FILE before you upload; otherwise the "
-        "other members get no points and see this student's own report"
-        for file in {part.submission.handed_in for part in score.parts}
-        if (owner := owner_of(file)).system == "Canvas"
-        and handle == owner.student
-        and identity_in(row).sought.isdisjoint(spellings([owner.student], (), [file]))
-    ]
 
 
 def _with_cell(line: tuple[str, ...], at: int, text: str) -> tuple[str, ...]:

@@ -29,6 +29,7 @@ from labrpc.base.output_paths import (
     write_output,
 )
 from labrpc.errors import UsageError
+from tester.base.text import some
 from tester.course.commands import names as split
 from tester.course.commands import on_os_error, say, warn
 from tester.course.rules.course_file import NO_COURSE, Course
@@ -41,7 +42,8 @@ from tester.instructor.lists.own_list import CannotFill, OwnList
 from tester.instructor.lists.safe_text import csv_text
 from tester.instructor.lists.spreadsheet import list_bytes
 from tester.instructor.lists.workbook import is_workbook
-from tester.instructor.platforms import moodle
+from tester.instructor.platforms import canvas, moodle
+from tester.instructor.results.canvas_groups import check_groups_known, check_one_grade_per_group
 from tester.instructor.results.class_page import REPORT
 from tester.instructor.results.exported_list import Export, column_for_points, tables_in
 from tester.instructor.results.feedback import Reports
@@ -177,6 +179,7 @@ def fill(
     with_comments: bool = False,
     all_rows: bool = False,
     old_tests: bool = False,
+    graded_individually: bool = False,
 ) -> Filled:
     """Reads a course system's list of students, and returns it with the points of `parts` filled in.
 
@@ -194,6 +197,7 @@ def fill(
         with_comments: whether to upload Moodle's feedback comments too, each with a summary of the points.
         all_rows: whether to write also the grades that an earlier upload makes needless or harmful.
         old_tests: whether to accept points from tests that have changed since the grading.
+        graded_individually: whether Canvas keeps different grades for the members of a group.
 
     Raises:
         UsageError: the results, a part or the column does not exist; the column's maximum differs from that of the
@@ -207,6 +211,10 @@ def fill(
         export = _read_export(gradebook, upload, teams, column, parts)
         if upload.outdated and not old_tests:
             raise UsageError(f"{upload.outdated[0]}; grade that work again, or add --old-tests to keep these points")
+        if canvas.is_export(export.table) and not graded_individually:
+            check_one_grade_per_group(upload, export.keys_of_rows, parts)
+            if missing_as_zero:
+                check_groups_known(upload, export.rows, export.keys_of_rows)
         out_of = None if most is None else Decimal(str(most))
         scale = Scale(tuple(sorted(parts)), out_of, is_capped=export.is_moodle)
         export.check_maximum(scale.most(of))
@@ -215,6 +223,8 @@ def fill(
             export.check_takes_reports(grades)
         if with_comments:
             export.check_takes_comments()
+        if missing_as_zero:
+            _check_zeros(upload, export)
         make_private(grades)
         upload.store()  # only after the checks, so that a command with wrong arguments changes no results
         reports = Reports(store, upload, scale, is_moodle=export.is_moodle) if with_reports else None
@@ -244,7 +254,6 @@ def fill(
         *upload.notes,
         *staff_warning(gradebook, export.table.rows),
         *filled.notes,
-        *_doubts_about_zeros(upload, export, filled, missing_as_zero=missing_as_zero),
         *_notes_on_edited_files(grades, reports),
     ]
     return Filled(
@@ -297,12 +306,17 @@ def _why_not_written(upload: Upload, export: Export) -> list[str]:
     return messages
 
 
-def _doubts_about_zeros(upload: Upload, export: Export, filled: FilledRows, *, missing_as_zero: bool) -> Iterator[str]:
-    gives_zeros = missing_as_zero and bool(filled.missing)
-    if gives_zeros and not export.listed_work().issuperset(upload.graded()):
-        yield (
-            "some submissions match no line of the gradebook; check that none of these submissions belongs to a "
-            "student who gets 0"
+def _check_zeros(upload: Upload, export: Export) -> None:
+    """Raises `UsageError` if a student who seems to have submitted nothing may be an author of graded work."""
+    if export.is_moodle or all(export.keys_of_rows):  # Moodle's worksheet shows who has submitted something
+        return
+    teams_by_part = upload.matcher.facts.roster.teams
+    of_teams = {(team.author, part) for part, teams in teams_by_part.items() for team in teams if team.members}
+    with_authors = export.listed_work() | of_teams
+    if names := sorted({name for work, name in upload.graded().items() if work not in with_authors}):
+        raise UsageError(
+            f"the work of {some(names)} matches no line of {export.path}, so --missing-as-zero may give its author 0; "
+            "say whose work it is with --names or --teams, or leave out --missing-as-zero"
         )
 
 
@@ -425,6 +439,14 @@ def gradebook_command(
             "have upgraded raftlab.",
         ),
     ] = False,
+    graded_individually: Annotated[
+        bool,
+        typer.Option(
+            "--graded-individually",
+            help="Allow different grades within a team on Canvas. Use this only if the assignment is no group "
+            "assignment, or has the setting 'Assign grades to each student individually'.",
+        ),
+    ] = False,
 ) -> None:
     """Enter the points in a gradebook from Moodle or Canvas.
 
@@ -471,6 +493,7 @@ def gradebook_command(
         with_comments=comments,
         all_rows=all_rows,
         old_tests=old_tests,
+        graded_individually=graded_individually,
     )
     err = Console(stderr=True, highlight=False)
     written = _write_list(err, found, gradebook, out)

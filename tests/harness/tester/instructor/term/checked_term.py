@@ -144,6 +144,7 @@ class CheckedTerm:
         system, book, people = self.system, self._export(of), of.people.values()
         has_reports = self.kind in ("Moodle", "Canvas")
         options = {"teams": teams and system.team_list(of), "missing_as_zero": zero, "with_reports": has_reports}
+        options["graded_individually"] = self.kind == "Canvas"  # the model's cells are independent of each other
         self._note(f"upload {of.part}: {book!r} {options}")
         if teams:
             self._set_teams(of)

@@ -34,7 +34,7 @@ def text_of(page: bytes) -> str:
 
 
 def reports(course: QuickCourse, book: str, parts: str = "2B", **options: str) -> list[str]:
-    filled = course.upload(parts, book, with_reports=True, **options)
+    filled = course.upload(parts, book, with_reports=True, graded_individually=True, **options)
     assert not any("no report" in text for text in filled.left_out)
     return [text_of(unzipped(report)["report.html"]) for report in filled.reports.values()]
 

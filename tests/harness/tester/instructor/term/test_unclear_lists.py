@@ -139,8 +139,8 @@ def test_a_line_without_a_student_renames_nobody(course):
     assert any("is empty for xk42" in line for line in said)
 
 
-def test_a_0_for_missing_work_comes_with_a_warning_if_a_submission_matches_nobody(course):
+def test_nobody_gets_0_for_missing_work_while_a_submission_matches_nobody(course):
     course.grade("2A", [File("Ann"), File("xk42")])
-    filled = course.upload("2A", "name,2A\nAnn,\nKim,", missing_as_zero=True)
-    assert filled.lines[1:] == (("Ann", "100"), ("Kim", "0"))
-    assert any("match no line" in note for note in filled.notes)
+    with pytest.raises(UsageError, match="xk42 matches no line"):
+        course.upload("2A", "name,2A\nAnn,\nKim,", missing_as_zero=True)
+    assert course.upload("2A", "name,2A\nAnn,", missing_as_zero=True).count == 1
