@@ -13,6 +13,7 @@ from __future__ import annotations
 
 import json
 import re
+import unicodedata
 from collections.abc import Collection, Iterable
 from pathlib import Path
 from typing import Any
@@ -66,8 +67,10 @@ LATE_POLICY = (
     "in the gradebook's settings, under Late Policies, switch off 'Automatically apply deduction to late submissions'"
 )
 
+_LETTER = r"[\w\x80-\U0010ffff]"
+"""Canvas keeps Ruby's [[:word:]] in a name. Unlike Python's class of word characters, that has the combining marks."""
 _FILE = re.compile(
-    r"(?P<student>\w+?)_(?P<late>LATE_)?(?P<number>\d+)_(?:(?P<file>\d+)_.+|text\.html|link\.html)", re.DOTALL
+    rf"(?P<student>{_LETTER}+?)_(?P<late>LATE_)?(?P<number>\d+)_(?:(?P<file>\d+)_.+|text\.html|link\.html)", re.DOTALL
 )
 _ANONYMOUS_FILE = re.compile(
     r"(?P<late>LATE_)?(?P<student>anon_[A-Za-z0-9]+)_(?:(?P<file>\d+)_.+|text\.html|link\.html)"
@@ -99,7 +102,12 @@ def joined_names(name: str) -> list[str]:
     of the words is returned: "ann ames" gives `annames` and `amesann`.
     """
     words = name.split()
-    return [re.sub(r"\W", "", "".join(words[at:] + words[:at])) for at in range(1 if "," in name else len(words))]
+    rotations = ("".join(words[at:] + words[:at]) for at in range(1 if "," in name else len(words)))
+    return ["".join(filter(_is_kept, rotation)) for rotation in rotations]
+
+
+def _is_kept(character: str) -> bool:
+    return character.isalnum() or character == "_" or unicodedata.category(character).startswith("M")
 
 
 def team_spelling(name: str) -> str:
