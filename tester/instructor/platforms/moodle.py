@@ -37,6 +37,7 @@ __all__ = [
     "NUMBER_COLUMNS",
     "OTHER_COLUMNS",
     "STATUS",
+    "ZERO",
     "State",
     "attempt_of",
     "columns_to_upload",
@@ -71,6 +72,11 @@ STATUS, MODIFIED = "status", "last modified submission"
 
 `STATUS` says how late the work is, with any extension already subtracted. `MODIFIED` is the hand-in time, without a
 time zone.
+"""
+ZERO = "0.000001"
+"""How a grade of 0 is uploaded. Since multiple marking, `process_import_grades` skips a grade that PHP takes for false.
+
+Moodle stores five decimals (`assign_grades` in mod/assign/db/install.xml), so this number becomes 0 in every version.
 """
 DEFAULT_GROUP = "Default group"
 """In a group assignment, all who are in no group or in several share one submission under this name."""

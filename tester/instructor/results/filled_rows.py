@@ -174,7 +174,7 @@ class FilledRows:
             if held := self._offer(cell, name, Decimal(0), ""):
                 self._hold(held, cell, name, Decimal(0))
             else:
-                self.lines[row.where] = _with_cell(row.written, self._at, "0")
+                self.lines[row.where] = _with_cell(row.written, self._at, self._as_text(Decimal(0)))
 
     def _add_graded(self, row: SheetRow, cell: Cell, name: str, student: Student, keys: dict[str, str]) -> None:
         """Writes the grade and adds the report of a student who has work, unless something forbids that."""
@@ -198,7 +198,7 @@ class FilledRows:
         if held and (held is not Held.PRESENT or line == row.written):  # a new comment needs its row
             self._hold(held, cell, name, new)
             return
-        self.lines[row.where] = _with_cell(line, self._at, shown(new))
+        self.lines[row.where] = _with_cell(line, self._at, self._as_text(new))
         self.scores[score.name] = score
         self._note_surprises(row, name, score, grade)
         self.notes += (
@@ -207,6 +207,9 @@ class FilledRows:
             "get this student's grade and report"
             for group in possible_groups(upload, row, student, keys)
         )
+
+    def _as_text(self, grade: Decimal) -> str:
+        return moodle.ZERO if self._is_moodle and not grade else shown(grade)
 
     def _note_surprises(self, row: SheetRow, name: str, score: SubmissionScore, grade: Grade) -> None:
         """Adds a note if the written `grade` is lower than the points, or if it replaces another grade."""

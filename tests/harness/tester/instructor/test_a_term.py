@@ -15,6 +15,7 @@ from tester.instructor import correct_designs, mutants
 from tests.harness.tester.course.a_class import ROOT
 from tests.harness.tester.course.handed_in import make_zip
 from tests.harness.tester.instructor.results.test_feedback import unzipped
+from tests.harness.tester.instructor.term.plain_gradebook import as_stored
 from tests.harness.tester.instructor.test_grade import SECRET, command_line
 
 pytestmark = pytest.mark.slow
@@ -77,8 +78,9 @@ def uploaded(part: str) -> list[str]:
     with open(f"{part}-upload.csv", encoding="utf-8") as file:
         rows = list(csv.DictReader(file))
     assert [row["Full name"] for row in rows] == list(GROUPS)
-    assert all(f" {row['Grade']} of 50. See" in row["Feedback comments"] for row in rows)
-    return [row["Grade"] for row in rows]
+    grades = [f"{as_stored(row['Grade']).normalize():f}" for row in rows]
+    assert all(f" {it} of 50. See" in row["Feedback comments"] for it, row in zip(grades, rows, strict=True))
+    return grades
 
 
 def results(name: str) -> dict:

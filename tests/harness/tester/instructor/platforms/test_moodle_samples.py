@@ -12,6 +12,7 @@ import shutil
 import subprocess
 import sys
 import zipfile
+from decimal import Decimal
 from pathlib import Path
 
 import pytest
@@ -19,6 +20,7 @@ import pytest
 from labrpc.errors import UsageError
 from tester.course.rules.course_rules import Rules
 from tester.instructor.intake.late_list import read_late_lists
+from tests.harness.tester.instructor.term.plain_gradebook import as_stored
 
 SAMPLES = Path(__file__).with_name("moodle_samples")
 COURSE = {
@@ -90,11 +92,11 @@ class Term:
         assert self.run("grade", "--allow-unsandboxed", *options) == 0, self.printed
         return self.upload(code=code)
 
-    def upload(self, *options: str, code: int = 0) -> dict[str, int]:
+    def upload(self, *options: str, code: int = 0) -> dict[str, Decimal]:
         assert self.run("gradebook", "--missing-as-zero", *options) == code, self.printed
         rows = self.rows("upload.csv")
         assert all(set(row) - {"Full name", "Email address", "Username", "ID number"} == NEEDED for row in rows)
-        return {row.get("Email address", row["Identifier"]).partition("@")[0]: int(row["Grade"]) for row in rows}
+        return {row.get("Email address", row["Identifier"]).partition("@")[0]: as_stored(row["Grade"]) for row in rows}
 
     def rows(self, name: str) -> list[dict[str, str]]:
         with (self.folder / name).open(encoding="utf-8-sig", newline="") as file:

@@ -17,7 +17,7 @@ from labrpc.errors import UsageError
 from tester.course.runs.grades_database import Store
 from tester.instructor.results.gradebook import Filled
 from tests.harness.tester.instructor.term.course_systems import SYSTEMS, Assignment, Person, Sent, table, time_of
-from tests.harness.tester.instructor.term.plain_gradebook import PlainCell
+from tests.harness.tester.instructor.term.plain_gradebook import PlainCell, as_stored
 from tests.harness.tester.instructor.term.plain_term import Line, PlainTerm, Row, Work
 from tests.harness.tester.instructor.term.quick_commands import FULL, File, QuickCourse
 
@@ -191,7 +191,7 @@ class CheckedTerm:
 
     def _written_grades(self, filled: Filled) -> dict[str, Decimal]:
         column = filled.lines[0].index(self.system.id_column)
-        return {it[column]: Decimal(it[-1]) for it in filled.lines[1:] if it[column] and it[-1]}
+        return {it[column]: as_stored(it[-1]) for it in filled.lines[1:] if it[column] and it[-1]}
 
     def _due_grade(self, person: Person, part: str, points: dict[int, Decimal | None], *, zero: bool) -> Decimal | None:
         """Returns the grade that `person` should get, or None if an upload must not have one."""

@@ -21,7 +21,7 @@ from labrpc.errors import UsageError
 from tester.instructor.results.gradebook import Filled
 from tests.harness.tester.instructor.term.checked_term import check_row, compare
 from tests.harness.tester.instructor.term.course_systems import table, time_of
-from tests.harness.tester.instructor.term.plain_gradebook import PlainCell
+from tests.harness.tester.instructor.term.plain_gradebook import PlainCell, as_stored
 from tests.harness.tester.instructor.term.plain_term import DAY
 from tests.harness.tester.instructor.term.quick_commands import FULL, PARTIAL, File, QuickCourse
 
@@ -231,7 +231,8 @@ class MoodleTerm:
         self.note(f"upload {part.name}: {filled.lines} {filled.left_out} {filled.earlier}")
         part.was_anonymous = part.is_anonymous
         column = filled.lines[0].index("Grade")
-        grades = {int(line[0].split()[1]): Decimal(line[column]) for line in filled.lines[1:]}
+        # Moodle skips a grade of exactly 0.
+        grades = {int(line[0].split()[1]): as_stored(line[column]) for line in filled.lines[1:] if float(line[column])}
         is_uploaded = self.random.random() < 0.7
         self.note(f"{is_uploaded=}")
         for person in PEOPLE:

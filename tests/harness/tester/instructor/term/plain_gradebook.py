@@ -10,6 +10,11 @@ from dataclasses import dataclass, field
 from decimal import Decimal
 
 
+def as_stored(text: str) -> Decimal:
+    """Returns an uploaded grade with the five decimals that Moodle keeps."""
+    return round(Decimal(text), 5)
+
+
 @dataclass
 class PlainCell:
     """One student's grade in one assignment.
