@@ -143,9 +143,11 @@ def test_a_class_is_graded_on_a_cluster_as_a_page_says(tmp_path, unused_port):
     [services] = of_kind("console", "in the background")
     graded = of_kind("console", "dask")
     assert graded
-    scheduler, worker = (command.text for command in commands_of(services))
+    make_key, scheduler, worker = (command.text for command in commands_of(services))
     assert services.said == "HOST"
     port = unused_port()
+    printed, code = run(ROOT, make_key, folder=tmp_path)
+    assert code == 0, printed
     printed, code = run(ROOT, "tester new hand-ins/ada", folder=tmp_path)  # nothing is written yet, so runs are short
     assert code == 0, printed
     (tmp_path / "secret").write_text("0123456789abcdef")
@@ -156,12 +158,12 @@ def test_a_class_is_graded_on_a_cluster_as_a_page_says(tmp_path, unused_port):
         said = tmp_path / "1.log"
         eventually(lambda: "Registered to" in said.read_text(), why=said.read_text)
         for block in graded:
-            for command in commands_of(block):
-                text = command.text.replace("HOST:8786", f"127.0.0.1:{port}") + " --runs 1 --allow-unsandboxed"
-                printed, code = run(ROOT, text, folder=tmp_path)
-                assert code == 0, printed
-                assert "│ ada " in printed
-                assert "not implemented yet" in " ".join(printed.replace("│", " ").split())
+            in_one_shell = " && ".join(command.text for command in commands_of(block))
+            text = in_one_shell.replace("HOST:8786", f"127.0.0.1:{port}") + " --runs 1 --allow-unsandboxed"
+            printed, code = run(ROOT, text, folder=tmp_path)
+            assert code == 0, printed
+            assert "│ ada " in printed
+            assert "not implemented yet" in " ".join(printed.replace("│", " ").split())
         assert (tmp_path / "grades" / "submissions" / "ada" / "report.html").exists()
     finally:
         for process in reversed(started):
