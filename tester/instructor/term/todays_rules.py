@@ -15,6 +15,7 @@ from pathlib import Path
 
 import msgspec
 
+from labrpc.errors import UsageError
 from tester.course.rules.course_file import Course
 from tester.course.rules.course_rules import Rules, TestRule, rules_of
 from tester.course.runs.grades_database import Store
@@ -107,6 +108,9 @@ def with_todays_rules(
     Args:
         graded: the rules of the parts that are being graded now.
         governed: the parts that take their rules from `course`.
+
+    Raises:
+        UsageError: a new rule under [late] applies to a part that was graded without a list of late work.
     """
     stored = stored_course(store)
     whole = graded.with_parts_of(stored.as_json())
@@ -115,6 +119,8 @@ def with_todays_rules(
     if course.path is None or not parts:
         return whole, []
     today = rules_of(course, parts=parts).as_begun(stored.as_json())
+    if today.late.percent_per_day:
+        _check_lateness_known(store, course, [part for part in parts if not stored.late_of(part).percent_per_day])
     rules = {rule.test: rule for rule in today.tests}
     tests = _tests_with_stored_runs(whole, rules)
 
@@ -136,6 +142,18 @@ def with_todays_rules(
     slip_days = _slip_days(whole, today, governed)
     zone = today.timezone or whole.timezone
     return replace(whole, tests=tests, due=due, late_before=late, slip_days=slip_days, timezone=zone), warnings
+
+
+def _check_lateness_known(store: Store, course: Course, parts: Collection[str]) -> None:
+    """Raises `UsageError` if nothing shows that one of `parts` was graded with a list of late work."""
+    for part in parts:
+        works = [work for work in store.handed_in() if part in work.parts]
+        is_known = any(work.arrival.at is not None or work.days_late for work in works)
+        if works and not is_known and not course.instructor.is_off("submitted", part):
+            raise UsageError(
+                f"{course.path} now deducts points under [late], but the results do not say who is late in {part}; "
+                f"grade {part} again with a list of late work, or write `submitted = false` under [instructor.{part}]"
+            )
 
 
 def _earlier_parts(stored: Rules, graded: Rules, governed: Collection[str]) -> list[str]:

@@ -83,6 +83,15 @@ def test_a_late_rule_needs_a_list_unless_the_course_has_none(course, key, is_off
         assert "no list says who is late" in refusal(course, lambda: course.grade("2A", [ANN]))
 
 
+def test_a_late_rule_that_is_added_after_the_grading_needs_a_list(course):
+    course.write("course.toml", "runs = 1")
+    course.grade("2A", [ANN])
+    course.write("course.toml", RULES)
+    assert "who is late in 2A" in refusal(course, lambda: course.upload("2A", BOOK))
+    course.grade("2A", [ANN], submitted="name,days_late\nAnn,1")
+    assert course.upload("2A", BOOK).lines[1] == ("Ann", "90")
+
+
 def test_without_a_list_a_repair_keeps_its_lateness_and_a_download_is_refused(course):
     course.grade("2A", [File("Ann", None), File("Bo")], submitted="name,days_late\nAnn,2")
     course.grade("2A", [File("Ann", version=1)], "")
