@@ -26,7 +26,7 @@ from labrpc.errors import UsageError
 from raftlab.labs import MARKER, is_lab
 from tester.base.course_table import CourseTable
 from tester.base.material import LABS, material_root
-from tester.base.stored_files import decoded, parse_toml
+from tester.base.stored_files import parse_toml, text_of
 from tester.parts import LAB_PACKAGES, LAB_PARTS, NAME, TABLE, Part, part_of, set_course_parts
 
 __all__ = [
@@ -269,11 +269,9 @@ def read_course(path: Path) -> tuple[bytes, dict[str, Any]]:
     """Returns a course file's bytes and its parsed TOML. Raises `UsageError` if it cannot be read or parsed."""
     try:
         content = path.read_bytes()
-        text = re.sub("\r\n?", "\n", decoded(content))
+        text = re.sub("\r\n?", "\n", text_of(path, content))
         return content, parse_toml(text.replace("\N{NO-BREAK SPACE}", " "))  # common in text pasted from the web
     except OSError as error:
         raise UsageError(f"{path} cannot be read: {error.strerror or error}") from None
-    except UnicodeDecodeError as error:
-        raise UsageError(f"{path} is not UTF-8 (byte {error.start}); save it as UTF-8") from None
     except ValueError as error:
         raise UsageError(f"{path} is not TOML: {error}") from None

@@ -6,7 +6,6 @@ file that people write has `forbid_unknown_fields=True`, so that a misspelt fiel
 
 from __future__ import annotations
 
-import codecs
 import json
 import re
 import tomllib
@@ -17,20 +16,21 @@ import msgspec
 
 from labrpc.errors import UsageError
 
-__all__ = ["decoded", "load", "parse_toml"]
+__all__ = ["MARK", "decoded", "encoding_of", "load", "parse_toml", "text_of"]
 
 T = TypeVar("T")
 
-_MARKS = (
-    (codecs.BOM_UTF8, "utf-8-sig"),
-    (codecs.BOM_UTF32_LE, "utf-32"),
-    (codecs.BOM_UTF32_BE, "utf-32"),
-    (codecs.BOM_UTF16_LE, "utf-16"),
-    (codecs.BOM_UTF16_BE, "utf-16"),
-)
+MARK = "\N{BYTE ORDER MARK}"
+_MARKED_ENCODINGS = ("utf-32-le", "utf-32-be", "utf-16-le", "utf-16-be")
+"""UTF-32 comes first, because its mark begins like that of UTF-16."""
 _MOST_KEY_PARTS = 100
 _KEY_PART = r"""[ \t]*+(?:[\w-]++|"(?:[^"\\\n]|\\.)*+"|'[^'\n]*+')[ \t]*+"""
 _LONG_DOTTED_KEY = re.compile(rf"(?:^[ \t\[]*+|[{{,])(?:{_KEY_PART}\.){{{_MOST_KEY_PARTS}}}", re.MULTILINE)
+
+
+def encoding_of(data: bytes) -> str:
+    """Returns the encoding that the byte-order mark of `data` names, or else UTF-8. Decoding with it keeps `MARK`."""
+    return next((encoding for encoding in _MARKED_ENCODINGS if data.startswith(MARK.encode(encoding))), "utf-8")
 
 
 def decoded(data: bytes) -> str:
@@ -39,7 +39,19 @@ def decoded(data: bytes) -> str:
     Raises:
         UnicodeDecodeError: `data` is not text in that encoding.
     """
-    return data.decode(next((encoding for mark, encoding in _MARKS if data.startswith(mark)), "utf-8"))
+    return data.decode(encoding_of(data)).removeprefix(MARK)
+
+
+def text_of(path: Path, data: bytes, *, save_as: str = "UTF-8") -> str:
+    """Returns the text in `data`, which is the content of the user's file at `path`.
+
+    Raises:
+        UsageError: `decoded` cannot read the file. The message advises the file type `save_as`.
+    """
+    try:
+        return decoded(data)
+    except UnicodeDecodeError as error:
+        raise UsageError(f"{path} is not UTF-8 (byte {error.start}); save it as {save_as}") from None
 
 
 def parse_toml(text: str) -> dict[str, Any]:
@@ -64,12 +76,10 @@ def load(path: Path, kind: type[T], *, remedy: str = "correct the file", **given
     """
     language = "TOML" if path.suffix == ".toml" else "JSON"
     try:
-        text = decoded(path.read_bytes())
+        text = text_of(path, path.read_bytes())
         data = parse_toml(text) if language == "TOML" else json.loads(text)
     except OSError as error:
         raise UsageError(f"{path}: {error.strerror or error}") from None
-    except UnicodeDecodeError:
-        raise UsageError(f"{path} is not text in UTF-8; save it in that encoding") from None
     except (ValueError, RecursionError) as error:
         raise UsageError(f"{path} is not {language}: {error}; {remedy}") from None
     if given and isinstance(data, dict):

@@ -20,7 +20,7 @@ from collections.abc import Sequence
 from pathlib import Path
 
 from labrpc.errors import UsageError
-from tester.base.stored_files import decoded
+from tester.base.stored_files import decoded, text_of
 from tester.course.commands import on_os_error
 
 __all__ = ["HiddenSeeds", "PublicSeeds", "Seeds", "read_secret", "read_seeds"]
@@ -97,11 +97,7 @@ def read_seeds(path: Path) -> PublicSeeds:
         UsageError: the file cannot be read, or a line is not a valid seed.
     """
     seeds = []
-    data = _read(path, "--seeds")
-    try:
-        text = decoded(data)
-    except UnicodeDecodeError:
-        text = data.decode("utf-8", "replace")
+    text = text_of(path, _read(path, "--seeds"))
     for number, line in enumerate(text.splitlines(), 1):
         seed = line.partition("#")[0].strip()
         if not seed:

@@ -1,6 +1,6 @@
 """Reads lists of who is late: the instructor's own, or an export of Moodle, Canvas, Gradescope or GitHub Classroom.
 
-late.csv --read_late_lists--> LateList: each row, with its hand-in time or its days late
+late.csv --read_late_list--> LateList: each row, with its hand-in time or its days late
 """
 
 from __future__ import annotations
@@ -9,7 +9,7 @@ import contextlib
 import datetime
 import math
 import re
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from pathlib import Path
 from typing import NamedTuple
@@ -21,10 +21,10 @@ from tester.course.rules.arrival import Arrival
 from tester.course.rules.course_rules import Rules
 from tester.course.rules.days_late import DAY_S, days_between, days_in, depends_on_zone
 from tester.instructor.intake.students_in_list import EXPORTED, TEAM, WHO, name_in
-from tester.instructor.lists.spreadsheet import SheetRow, Table, read_tables
+from tester.instructor.lists.spreadsheet import SheetRow, Table, read_table
 from tester.instructor.platforms import canvas, gradescope, moodle
 
-__all__ = ["EXTENSION", "LateList", "due_of", "extension_in", "has_no_submission", "read_late_lists", "remarks"]
+__all__ = ["EXTENSION", "LateList", "due_of", "extension_in", "has_no_submission", "read_late_list", "remarks"]
 
 _MOST_DAYS = 10_000
 
@@ -141,18 +141,16 @@ def remarks(named: Sequence[tuple[str, SheetRow]], rules: Rules) -> list[str]:
     return warnings
 
 
-def read_late_lists(path: Path, rules: Rules) -> Iterator[LateList]:
+def read_late_list(path: Path, rules: Rules) -> LateList:
     """Reads the list of who is late from the file at `path`.
-
-    Usually yields one list. If the file's encoding is unknown, yields one list for each possible encoding.
 
     Raises:
         UsageError: the file cannot be read, a line is invalid, or the list has times but the course has no due date.
     """
     expected = "name,days_late or name,timestamp (a course system's export also works, if it is in English)"
     with moodle.english_only(path):
-        for table in canvas.read_submissions(path) or read_tables(path, "--submitted", _header_in(path), expected):
-            yield _late_list(path, moodle.with_true_groups(table), rules)
+        table = canvas.read_submissions(path) or read_table(path, "--submitted", _header_in(path), expected)
+        return _late_list(path, moodle.with_true_groups(table), rules)
 
 
 def _late_list(path: Path, table: Table, rules: Rules) -> LateList:

@@ -11,7 +11,7 @@ from labrpc.errors import UsageError
 from tester.course.submission.submission_names import alike
 from tester.instructor.intake.identity import CANVAS, Id, Identity
 from tester.instructor.lists.safe_text import plain
-from tester.instructor.lists.spreadsheet import SheetRow, read_tables
+from tester.instructor.lists.spreadsheet import SheetRow, read_table
 from tester.instructor.platforms import canvas, github, gradescope, moodle
 from tester.instructor.platforms.classroom50 import ROSTER, ids_in_roster, names_in_roster
 
@@ -159,9 +159,7 @@ def read_names(path: Path, warn: Callable[[str], object] = lambda text: None) ->
     def is_header(columns: Sequence[str]) -> bool:
         return ROSTER.issubset(columns) or (bool(student_at(columns)) and len(WHO.intersection(columns)) > 1)
 
-    table, *others = read_tables(path, "--names", is_header, "name,student")
-    if others:
-        raise UsageError(f"--names {path} is not UTF-8; save it as CSV UTF-8")
+    table = read_table(path, "--names", is_header, "name,student")
     for text in staff_warning(path, table.rows):
         warn(text)
     staff, rows = [*filter(is_staff, table.rows)], [row for row in table.rows if not is_staff(row)]

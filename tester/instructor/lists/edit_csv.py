@@ -2,23 +2,13 @@
 
 from __future__ import annotations
 
-import codecs
 import re
 from collections.abc import Iterator, Mapping
 
+from tester.base.stored_files import MARK, encoding_of
 from tester.instructor.lists.spreadsheet import SEPARATOR_LINE, Table
 
 __all__ = ["edited_csv"]
-
-_MARKS = (
-    (codecs.BOM_UTF32_LE, "utf-32-le"),  # begins like the mark of UTF-16
-    (codecs.BOM_UTF32_BE, "utf-32-be"),
-    (codecs.BOM_UTF16_LE, "utf-16-le"),
-    (codecs.BOM_UTF16_BE, "utf-16-be"),
-    (codecs.BOM_UTF8, "latin-1"),
-    (b"", "latin-1"),
-)
-"""Latin-1 stands in for UTF-8 and all code pages: it keeps each byte, and they agree on separators and digits."""
 
 
 def edited_csv(data: bytes, table: Table, at: int, numbers: Mapping[int, str]) -> bytes:
@@ -26,8 +16,10 @@ def edited_csv(data: bytes, table: Table, at: int, numbers: Mapping[int, str]) -
 
     `numbers` maps a `SheetRow.line` to a number such as "26.67". It is written with the file's own decimal mark.
     """
-    mark, encoding = next((mark, encoding) for mark, encoding in _MARKS if data.startswith(mark))
-    text = data.removeprefix(mark).decode(encoding)
+    encoding = encoding_of(data)
+    text = data.decode(encoding)
+    mark = MARK if text.startswith(MARK) else ""
+    text = text.removeprefix(mark)
     declared = SEPARATOR_LINE.match(text)
     pieces = [declared[0] if declared else ""]
     decimal_mark = _decimal_mark(table)
@@ -38,7 +30,7 @@ def edited_csv(data: bytes, table: Table, at: int, numbers: Mapping[int, str]) -
             needs_quotes = cells[at].startswith('"') or table.separator in number
             cells[at] = f'"{number}"' if needs_quotes else number
         pieces += [table.separator.join(cells), line_end]
-    return mark + "".join(pieces).encode(encoding)
+    return (mark + "".join(pieces)).encode(encoding)
 
 
 def _lines(text: str, separator: str) -> Iterator[tuple[list[str], str]]:

@@ -5,7 +5,7 @@ The file is edited, and never written again from its parsed cells, so it also ke
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Callable, Mapping
 from dataclasses import dataclass
 from pathlib import Path
 
@@ -30,7 +30,7 @@ class OwnList:
     Attributes:
         data: the content of the file at `path`.
         table: the table in `data`.
-        parse: reads other content in the same way as `table` was read. It yields a table for each possible encoding.
+        parse: reads other content in the same way as `table` was read.
         at: the index of the column for the points.
         points: maps a `SheetRow.line` to that row's points, such as "26.67".
     """
@@ -38,7 +38,7 @@ class OwnList:
     path: Path
     data: bytes
     table: Table
-    parse: Callable[[bytes], Iterable[Table]]
+    parse: Callable[[bytes], Table]
     at: int
     points: Mapping[int, str]
 
@@ -59,7 +59,7 @@ class OwnList:
             return self.data
         try:
             data = self._edited(changes)
-            is_intact = any(map(self._differs_only_in_points, self.parse(data)))
+            is_intact = self._differs_only_in_points(self.parse(data))
         except Exception as error:  # a damaged workbook raises many kinds of error, and we can still write CSV
             raise CannotFill(plain(str(error), 200)) from error
         if not is_intact:

@@ -1,6 +1,6 @@
-"""Reads tables from Excel workbooks, and from CSV files in any encoding and with any separator.
+"""Reads tables from Excel workbooks, and from CSV files with any separator.
 
-    late.csv --read_tables--> Table: columns, rows with their line numbers
+    late.csv --read_table--> Table: columns, rows with their line numbers
 
 Lines above the header are not rows of the table, and empty lines are ignored.
 """
@@ -19,13 +19,13 @@ from dataclasses import dataclass, replace
 from pathlib import Path
 
 from labrpc.errors import UsageError
-from tester.base.stored_files import decoded
+from tester.base.stored_files import text_of
 from tester.course.commands import on_os_error
 from tester.course.submission.submission_names import alike
 from tester.instructor.lists.safe_text import plain, unescaped
 from tester.instructor.lists.workbook import NOT_CALCULATED, is_workbook, read_workbook
 
-__all__ = ["SEPARATOR_LINE", "SheetRow", "Table", "list_bytes", "parse_tables", "read_tables"]
+__all__ = ["SEPARATOR_LINE", "SheetRow", "Table", "list_bytes", "parse_table", "read_table"]
 
 SEPARATOR_LINE = re.compile(r"sep=(.)\r?\n", re.IGNORECASE)
 """Excel's own first line, which names the separator. It does not count as a line of the table."""
@@ -37,11 +37,6 @@ _MOST_BYTES = 64 << 20
 _HEADER_LINES = 20
 """The header must be within this many lines of the top."""
 _SEPARATORS = (",", ";", "\t", "|")
-_CODE_PAGES = (
-    "cp1252", "cp1250", "mac_roman", "cp1251", "cp1253", "cp1254", "cp1257", "cp850", "gb18030", "big5", "cp932",
-    "cp949",
-)  # fmt: skip
-"""The encodings in which Excel saves CSV, depending on the country. A file does not declare which one it uses."""
 _ERROR = re.compile(r"#(N/A|NAME\?|(DIV/0|NULL|NUM|REF|VALUE|SPILL|CALC|ERROR|UNCALCULATED)!)|Err:\d{3}")
 
 
@@ -131,10 +126,8 @@ class Table:
                 raise UsageError(f"{path} has several columns called {plain(written)!r}: remove all but one")
 
 
-def read_tables(path: Path, option: str, is_header: Callable[[Sequence[str]], bool], expected: str) -> Iterator[Table]:
+def read_table(path: Path, option: str, is_header: Callable[[Sequence[str]], bool], expected: str) -> Table:
     """Reads the table in the file at `path`.
-
-    Usually yields one table. If the file's encoding is unknown, yields one table for each possible encoding.
 
     Args:
         option: the command-line option that gave `path`, such as `--teams`, for messages.
@@ -144,13 +137,13 @@ def read_tables(path: Path, option: str, is_header: Callable[[Sequence[str]], bo
     Raises:
         UsageError: the file cannot be read, or has no header.
     """
-    yield from parse_tables(path, list_bytes(path, option), is_header, expected)
+    return parse_table(path, list_bytes(path, option), is_header, expected)
 
 
-def parse_tables(
+def parse_table(
     path: Path, data: bytes, is_header: Callable[[Sequence[str]], bool], expected: str, *, is_exact: bool = False
-) -> Iterator[Table]:
-    """Does what `read_tables` does, given the file's content. With `is_exact`, a workbook's numbers are not rounded."""
+) -> Table:
+    """Does what `read_table` does, given the file's content. With `is_exact`, a workbook's numbers are not rounded."""
     if not data:
         raise UsageError(f"{path} is empty; save the list again, with a first line that names the columns: {expected}")
     if is_workbook(data):
@@ -161,14 +154,8 @@ def parse_tables(
                 f"; only the first visible sheet is read, so if the list is on {others}, move that sheet to the front"
             )
         table = _table(path, [("", iter(sheet.lines.items()))], is_header, expected)
-        yield replace(table, other_sheets=sheet.others, numbers=sheet.columns)
-        return
-    try:
-        texts: Iterable[str] = [decoded(data)]
-    except UnicodeDecodeError:
-        texts = dict.fromkeys(data.decode(encoding, "replace") for encoding in _CODE_PAGES)
-    for text in texts:
-        yield _table(path, _from_csv(text), is_header, expected)
+        return replace(table, other_sheets=sheet.others, numbers=sheet.columns)
+    return _table(path, _from_csv(text_of(path, data, save_as="CSV UTF-8")), is_header, expected)
 
 
 def list_bytes(path: Path, option: str) -> bytes:

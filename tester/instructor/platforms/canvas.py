@@ -171,11 +171,11 @@ def steps(gradebook: Table, assignment: int, *, has_grades: bool, has_reports: b
     return [f"in Canvas, {step}" for step in found if step]
 
 
-def read_submissions(path: Path) -> list[Table]:
+def read_submissions(path: Path) -> Table | None:
     """Parses a JSON file that holds an assignment's submissions, as saved from Canvas's API.
 
-    Returns a list with one table, or [] if the file is in another format. The API sends the submissions in pages, and
-    the file may hold several pages one after the other.
+    Returns None if the file is in another format. The API sends the submissions in pages, and the file may hold
+    several pages one after the other.
     """
     rows: list[SheetRow] = []
     try:
@@ -187,9 +187,9 @@ def read_submissions(path: Path) -> list[Table]:
             for entry in page:
                 rows.append(SheetRow(f"{path}, entry {len(rows) + 1}", _cells_of_entry(entry)))
     except (ValueError, LookupError, TypeError, AttributeError):
-        return []
+        return None
     columns = ("user id", "name", SECONDS_LATE)
-    return [Table(columns, tuple(rows), columns)] if rows else []
+    return Table(columns, tuple(rows), columns) if rows else None
 
 
 def _cells_of_entry(entry: dict[str, Any]) -> dict[str, str]:

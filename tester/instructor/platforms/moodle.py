@@ -24,7 +24,7 @@ from pathlib import Path
 from labrpc.errors import UsageError
 from tester.course.rules.days_late import DAY_S
 from tester.course.submission.submission_names import alike, readable
-from tester.instructor.lists.spreadsheet import SheetRow, Table, read_tables
+from tester.instructor.lists.spreadsheet import SheetRow, Table, read_table
 from tester.instructor.platforms.owner import Owner
 
 __all__ = [
@@ -149,7 +149,7 @@ def english_only(path: Path) -> Iterator[None]:
 def _is_translated(path: Path) -> bool:
     """Whether each row begins with the same word and a number, and has a status of several terms, as in a worksheet."""
     try:
-        table = next(read_tables(path, "", lambda columns: len(columns) > 5, ""))
+        table = read_table(path, "", lambda columns: len(columns) > 5, "")
     except UsageError:
         return False
     words = {found and found[1] for found in (re.fullmatch(r"(\D+)\d+", row.written[0]) for row in table.rows)}

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import functools
 import re
-from collections.abc import Iterator, Sequence
+from collections.abc import Sequence
 from dataclasses import dataclass
 from decimal import Decimal
 from pathlib import Path
@@ -14,11 +14,11 @@ from tester.course.runs.scores import shown
 from tester.instructor.intake.students_in_list import WHO
 from tester.instructor.lists.number_formats import number_in
 from tester.instructor.lists.own_list import OwnList
-from tester.instructor.lists.spreadsheet import SheetRow, Table, parse_tables
+from tester.instructor.lists.spreadsheet import SheetRow, Table, parse_table
 from tester.instructor.platforms import canvas, moodle
 from tester.instructor.results.filled_rows import FilledRows
 
-__all__ = ["Export", "column_for_points", "tables_in"]
+__all__ = ["Export", "column_for_points", "table_in"]
 
 
 @dataclass(frozen=True)
@@ -94,7 +94,7 @@ class Export:
     def as_own_list(self, filled: FilledRows) -> OwnList:
         """Returns the file with the points that `filled` has for it, so that it can be written in its own format."""
         points = {row.line: filled.lines[row.where][self.at] for row in self.rows if row.where in filled.lines}
-        return OwnList(self.path, self.data, self.table, functools.partial(tables_in, self.path), self.at, points)
+        return OwnList(self.path, self.data, self.table, functools.partial(table_in, self.path), self.at, points)
 
     def all_lines(self, filled: FilledRows) -> list[tuple[str, ...]]:
         """Returns the header and every row, whether or not the row has received points."""
@@ -129,11 +129,11 @@ class Export:
         return []
 
 
-def tables_in(path: Path, data: bytes) -> Iterator[Table]:
-    """Yields each possible reading of `data`, which is the content of the list at `path`."""
+def table_in(path: Path, data: bytes) -> Table:
+    """Returns the table in `data`, which is the content of the list at `path`."""
     expected = "one for the student and one for the points, such as name,2A"
     # A cell that shows 12 may hold the grade 12.46, which must neither be copied as 12 nor be compared as 12.
-    return parse_tables(path, data, lambda columns: not WHO.isdisjoint(columns), expected, is_exact=True)
+    return parse_table(path, data, lambda columns: not WHO.isdisjoint(columns), expected, is_exact=True)
 
 
 def column_for_points(table: Table, column: str, parts: Sequence[str], path: Path) -> int:

@@ -45,7 +45,7 @@ from tester.instructor.lists.workbook import is_workbook
 from tester.instructor.platforms import canvas, moodle
 from tester.instructor.results.canvas_groups import check_groups_known, check_one_grade_per_group
 from tester.instructor.results.class_page import REPORT
-from tester.instructor.results.exported_list import Export, column_for_points, tables_in
+from tester.instructor.results.exported_list import Export, column_for_points, table_in
 from tester.instructor.results.feedback import Reports
 from tester.instructor.results.filled_rows import FilledRows
 from tester.instructor.results.results_folder import edited, keep_copy, make_private
@@ -53,7 +53,6 @@ from tester.instructor.results.unrun_work import unrun_causes, unrun_lines
 from tester.instructor.results.upload import Upload
 from tester.instructor.results.written_grades import is_written_file, record_file
 from tester.instructor.term.migrate import open_grading
-from tester.instructor.term.teams import best_reading
 
 __all__ = ["Filled", "fill", "register"]
 
@@ -287,7 +286,7 @@ def _read_export(path: Path, upload: Upload, teams: Path | None, column: str, pa
     """Reads the exported list, and finds each row's points and the column for them. The arguments are as in `fill`."""
     data = list_bytes(path, "")
     with moodle.english_only(path):
-        table = moodle.with_true_groups(best_reading(tables_in(path, data), upload.matcher))
+        table = moodle.with_true_groups(table_in(path, data))
         rows = students_of(table.rows)
         keys_of_rows = upload.match(rows, teams)
         at = column_for_points(table, column, parts, path)

@@ -12,7 +12,7 @@ from __future__ import annotations
 import functools
 import re
 from collections import defaultdict
-from collections.abc import Collection, Iterable, Sequence
+from collections.abc import Collection, Sequence
 from decimal import Decimal
 from pathlib import Path
 
@@ -25,7 +25,7 @@ from tester.instructor.intake.identity import Identity, owner_of, team_spelling
 from tester.instructor.intake.late_list import EXTENSION, extension_in
 from tester.instructor.intake.students_in_list import TEAM, WHO, identity_in, name_in
 from tester.instructor.lists.safe_text import plain
-from tester.instructor.lists.spreadsheet import SheetRow, Table, read_tables
+from tester.instructor.lists.spreadsheet import SheetRow, Table, read_table
 from tester.instructor.term.facts import Exceptions, Facts
 from tester.instructor.term.matching import Matcher, near
 from tester.instructor.term.old_teams import names_of_copies
@@ -80,9 +80,7 @@ def read_exceptions(
         UsageError: the file cannot be read, a line is invalid, two lines contradict each other, or a line for one of
             the `uploaded` parts applies to nobody. Until the upload, its student may just not have submitted yet.
     """
-    results = (_read(path, table, rules, facts) for table in _tables(path))
-    # A wrong encoding gives more warnings about unknown names.
-    exceptions, notes, unapplied = min(results, key=lambda result: len(result[1]))
+    exceptions, notes, unapplied = _read(path, _table(path), rules, facts)
     for part, why in unapplied:
         if part in uploaded:
             raise UsageError(f"{why}; correct or remove that line")
@@ -91,18 +89,18 @@ def read_exceptions(
 
 def extensions_in(path: Path, rules: Rules, part: str) -> list[Allowance]:
     """Returns the extension in each row for `part`, whomever it names. Raises `UsageError` if one is unreadable."""
-    rows = [row for table in _tables(path) for row in table.rows if row.cells.get(EXTENSION)]
+    rows = [row for row in _table(path).rows if row.cells.get(EXTENSION)]
     extensions = [
         extension_in(row, [part], rules, is_known=lambda _: True) for row in rows if part in _parts_in(row, rules)
     ]
     return [Allowance(extension=days, until=until) for days, until in extensions]
 
 
-def _tables(path: Path) -> Iterable[Table]:
+def _table(path: Path) -> Table:
     def is_header(columns: Sequence[str]) -> bool:
         return all(not {*columns}.isdisjoint(names) for names in ((*WHO, *TEAM), _PART, _EFFECTS))
 
-    return read_tables(path, "the list", is_header, "name,part,extension,points,adjustment,reason")
+    return read_table(path, "the list", is_header, "name,part,extension,points,adjustment,reason")
 
 
 def _read(path: Path, table: Table, rules: Rules, facts: Facts) -> tuple[Exceptions, list[str], list[tuple[str, str]]]:

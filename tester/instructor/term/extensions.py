@@ -11,7 +11,7 @@ from tester.course.rules.days_late import time_after
 from tester.course.runs.allowances import Allowance
 from tester.course.runs.grades_database import FILE
 from tester.instructor.course_defaults import saved_list
-from tester.instructor.intake.late_list import read_late_lists
+from tester.instructor.intake.late_list import read_late_list
 from tester.instructor.term.exceptions_list import exceptions_beside, extensions_in
 from tester.instructor.term.facts import Facts
 from tester.instructor.term.migrate import open_store
@@ -38,7 +38,7 @@ def _in_lists(course: Course, rules: Rules, part: str) -> Iterator[Allowance]:
     table = course.instructor
     path = table.value("submitted", [part]) or saved_list(table.default("submitted", part))
     if path is not None and path.exists():
-        for _, arrival, _ in next(read_late_lists(path, rules)).lines:
+        for _, arrival, _ in read_late_list(path, rules).lines:
             yield from _of_arrival(arrival)
 
 

@@ -65,9 +65,6 @@ class Matcher:
         for mark in self._marks_of(student):
             self._by_mark[_comparable(mark)].add(student)
 
-    def knows(self, identity: Identity) -> bool:
-        return not self._by_spelling.keys().isdisjoint(identity.sought)
-
     def record(
         self, identities: Sequence[Identity], *, enrols: bool, among: Collection[str] = ()
     ) -> list[Student | None]:

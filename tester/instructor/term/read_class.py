@@ -22,7 +22,7 @@ from tester.course.submission.read_submission import digest_of
 from tester.course.submission.submission import Refusal, Submission
 from tester.course.submission.submission_names import readable
 from tester.instructor.intake.identity import Identity, Spelling, identity_of, owner_of, spellings
-from tester.instructor.intake.late_list import LateList, due_of, read_late_lists
+from tester.instructor.intake.late_list import LateList, due_of, read_late_list
 from tester.instructor.intake.one_for_each_student import Taken
 from tester.instructor.intake.read_download import doubtful, passed_over, take_all
 from tester.instructor.intake.students_in_list import (
@@ -35,7 +35,7 @@ from tester.instructor.intake.students_in_list import (
     students_of,
 )
 from tester.instructor.lists.safe_text import plain
-from tester.instructor.lists.spreadsheet import SheetRow, read_tables
+from tester.instructor.lists.spreadsheet import SheetRow, read_table
 from tester.instructor.platforms import moodle
 from tester.instructor.platforms.classroom50 import all_new
 from tester.instructor.term import lateness
@@ -51,7 +51,7 @@ from tester.instructor.term.record_work import keep_over_drafts, record_work
 from tester.instructor.term.renaming import apply_names
 from tester.instructor.term.repairs import Repairs
 from tester.instructor.term.roster import Team
-from tester.instructor.term.teams import best_reading, claim_work, default_group, read_teams, set_teams
+from tester.instructor.term.teams import claim_work, default_group, read_teams, set_teams
 
 __all__ = ["ClassInput", "read_class", "record_download"]
 
@@ -139,7 +139,7 @@ def record_download(
     matcher.notes = warnings  # one list, so that the warnings stay in the order in which they arise
     apply_names(matcher)
     matcher.record(names_file.roster, enrols=True)
-    late_list = None if request.submitted is None else _late_list(request.submitted, rules, matcher, taken)
+    late_list = None if request.submitted is None else read_late_list(request.submitted, rules)
     staff = [*names_file.staff, *_record_lists(matcher, request, _exported_rows(late_list))]
     graded_before = {*facts.counted()}
     download = by_author(matcher, _without_staff(matcher, taken, [*map(identity_in, staff)]))
@@ -172,20 +172,6 @@ def record_download(
 # ------------------------------------------------------------------ the lists
 
 
-def _late_list(path: Path, rules: Rules, matcher: Matcher, taken: Sequence[Taken]) -> LateList:
-    """Reads the list of late students.
-
-    If the file's encoding is unknown, picks the encoding in which the most names match a known student or a submission.
-    """
-    files = {spelling for who in map(identity_of, taken) for spelling in spellings(who.names, (), who.files)}
-
-    def known_names(late_list: LateList) -> int:
-        identities = (identity_in(row) for row, *_ in late_list.lines)
-        return sum(matcher.knows(who) or not files.isdisjoint(who.sought) for who in identities)
-
-    return max(read_late_lists(path, rules), key=known_names)
-
-
 def _exported_rows(late_list: LateList | None) -> list[SheetRow]:
     """Returns the rows of `late_list` if a course system exported it, because it then lists the whole class."""
     if late_list is None or not late_list.is_whole_class:
@@ -216,9 +202,8 @@ def _record_lists(matcher: Matcher, request: ClassInput, exported: Sequence[Shee
 
 def _record_class_list(matcher: Matcher, path: Path) -> list[SheetRow]:
     """Adds the students in the list at `path` to the roster, and returns the rows of the staff."""
-    tables = read_tables(path, "--class-list", lambda row: not WHO.isdisjoint(row), "name,email")
     with moodle.english_only(path):
-        table = best_reading(tables, matcher)
+        table = read_table(path, "--class-list", lambda row: not WHO.isdisjoint(row), "name,email")
     matcher.record([*map(identity_in, students_of(table.rows))], enrols=True)
     staff = [*filter(is_staff, table.rows)]
     matcher.notes += staff_warning(path, staff)

@@ -17,7 +17,7 @@ from tester.course.submission.submission_names import alike
 from tester.instructor.intake.identity import Identity, owner_of
 from tester.instructor.intake.students_in_list import EXPORTED, TEAM, WHO, identity_in, name_in
 from tester.instructor.lists.safe_text import plain
-from tester.instructor.lists.spreadsheet import SheetRow, Table, read_tables
+from tester.instructor.lists.spreadsheet import SheetRow, read_table
 from tester.instructor.platforms import moodle
 from tester.instructor.term.facts import Facts
 from tester.instructor.term.matching import Matcher
@@ -25,15 +25,7 @@ from tester.instructor.term.old_teams import name_old_teams
 from tester.instructor.term.roster import Student, Team
 from tester.instructor.term.team_index import TeamIndex, TeamNames
 
-__all__ = ["best_reading", "claim_work", "default_group", "read_teams", "set_teams"]
-
-
-def best_reading(tables: Iterable[Table], matcher: Matcher) -> Table:
-    """Returns the table in which the most rows match a known student.
-
-    `tables` holds the same file, decoded with each possible encoding.
-    """
-    return max(tables, key=lambda table: sum(matcher.knows(identity_in(row)) for row in table.rows))
+__all__ = ["claim_work", "default_group", "read_teams", "set_teams"]
 
 
 def read_teams(path: Path, matcher: Matcher) -> Sequence[SheetRow]:
@@ -45,7 +37,7 @@ def read_teams(path: Path, matcher: Matcher) -> Sequence[SheetRow]:
         return has_team and has_student
 
     with moodle.english_only(path):
-        table = best_reading(read_tables(path, "--teams", is_header, "name,team"), matcher)
+        table = read_table(path, "--teams", is_header, "name,team")
     table.check_once(path, {*WHO, *TEAM})
     matcher.notes += table.ignored(path, lambda name: name in (*WHO, *TEAM) or EXPORTED.fullmatch(name) is not None)
     return moodle.with_true_groups(table).rows

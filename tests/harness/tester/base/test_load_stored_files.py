@@ -38,7 +38,7 @@ def test_a_file_is_read_as_an_editor_saves_it(tmp_path, file, text, encoding):
     ("file", "content", "expected"),
     [
         pytest.param("a.toml", None, ": No such file", id="no file"),
-        pytest.param("a.toml", 'title = "größe"'.encode("latin-1"), "UTF-8; save it", id="encoding"),
+        pytest.param("a.toml", 'title = "größe"'.encode("latin-1"), "not UTF-8 .*; save it", id="encoding"),
         pytest.param("a.toml", b"title", "is not TOML: .*; mend it$", id="syntax"),
         pytest.param("a.json", b"[" * 100_000, "is not JSON: .*; mend it$", id="too deep"),
         pytest.param("a.json", b"[]", "`object`.*; mend it$", id="no object"),

@@ -67,8 +67,6 @@ PLAIN = "name,days_late\r\njdoe,1.5\r\nZoë Müller,2\r\n"
         PLAIN.encode("utf-8-sig"),
         codecs.BOM_UTF16_LE + PLAIN.replace(",", "\t").encode("utf-16-le"),
         codecs.BOM_UTF16_BE + PLAIN.encode("utf-16-be"),
-        PLAIN.encode("cp1252"),
-        PLAIN.encode("mac_roman"),
         PLAIN.replace(",", ";").replace("1.5", "1,5"),
         f"sep=;\r\n{PLAIN.replace(',', ';')}",
         PLAIN.replace("1.5", '"1,5"'),
@@ -86,8 +84,6 @@ PLAIN = "name,days_late\r\njdoe,1.5\r\nZoë Müller,2\r\n"
         "byte-order mark",
         "unicode text",
         "big endian",
-        "cp1252",
-        "mac",
         "semicolons",
         "sep",
         "decimal comma",
@@ -165,13 +161,19 @@ def test_what_is_ambiguous_stops_with_its_line_and_the_remedy(tmp_path, content,
 # ------------------------------------------------------------------ who is meant
 
 
+@pytest.mark.parametrize("encoding", ["cp1252", "mac_roman", "gb18030"])
+def test_a_list_in_a_code_page_is_refused_with_how_to_save_it(tmp_path, encoding):
+    with pytest.raises(UsageError, match=r"late.csv is not UTF-8 \(byte \d+\); save it as CSV UTF-8"):
+        late(tmp_path / "late.csv", PLAIN.encode(encoding))
+
+
 def test_a_name_that_meets_nobody_stops_the_grading(tmp_path):
     with pytest.raises(
         UsageError, match=r"line 3: there is no submission of asmit \(did you mean asmith\?\), so these late days"
     ):
         late(tmp_path / "late.csv", "name,days_late\njdoe,1\nasmit,2\n")
     with pytest.raises(UsageError, match="there is no submission of Jörg"):
-        late(tmp_path / "late.csv", "name,days_late\nJörg,1\n".encode("cp1252"))
+        late(tmp_path / "late.csv", "name,days_late\nJörg,1\n")
     with pytest.raises(
         UsageError, match="Zoe Muller may be Zoé Muller or Zoë Müller; identify the student by the exact name"
     ):

@@ -16,7 +16,7 @@ from labrpc.errors import UsageError
 from tester.instructor.intake.students_in_list import identity_in
 from tester.instructor.lists import workbook
 from tester.instructor.lists.safe_text import cell, csv_text
-from tester.instructor.lists.spreadsheet import SheetRow, read_tables
+from tester.instructor.lists.spreadsheet import SheetRow, read_table
 from tester.instructor.results.gradebook import Filled
 
 AT = datetime(2025, 5, 5, 18, 30, 40)
@@ -61,7 +61,7 @@ def book_of(*lines: list[object]) -> openpyxl.Workbook:
 def rows_in(path: Path, book: openpyxl.Workbook | None = None) -> tuple[SheetRow, ...]:
     if book is not None:
         book.save(path)
-    return next(read_tables(path, "", lambda columns: "name" in columns, "name")).rows
+    return read_table(path, "", lambda columns: "name" in columns, "name").rows
 
 
 @pytest.mark.parametrize(("value", "form", "shown"), SHOWN, ids=[each[1] for each in SHOWN])
@@ -127,7 +127,7 @@ def test_reading_a_workbook_costs_only_the_cells_that_are_read(tmp_path, monkeyp
     book.save(tmp_path / "late.xlsx")
     read = []
     monkeypatch.setattr(workbook, "formatted", lambda value, _: read.append(value) or str(value))
-    [table] = read_tables(tmp_path / "late.xlsx", "", lambda columns: "name" in columns, "name")
+    table = read_table(tmp_path / "late.xlsx", "", lambda columns: "name" in columns, "name")
     assert len(read) == 6
     assert [row.written for row in table.rows] == [("ann", "1", ""), ("", "", "a stray note")]
     assert table.rows[1].where.endswith("line 1048576")

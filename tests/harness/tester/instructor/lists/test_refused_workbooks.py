@@ -10,12 +10,12 @@ import pytest
 
 from labrpc.errors import UsageError
 from tester.instructor.lists.archives import zipped
-from tester.instructor.lists.spreadsheet import read_tables
+from tester.instructor.lists.spreadsheet import read_table
 
 
 def refusal_of(path: Path) -> str:
     with pytest.raises(UsageError) as refusal:
-        next(read_tables(path, "--submitted", lambda columns: "name" in columns, "name"))
+        read_table(path, "--submitted", lambda columns: "name" in columns, "name")
     return str(refusal.value)
 
 

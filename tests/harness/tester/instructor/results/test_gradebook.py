@@ -75,7 +75,7 @@ def test_moodles_worksheet_gets_the_points_and_only_the_columns_that_it_needs(tm
 @pytest.mark.parametrize("form", ["as exported", "saved again by Excel"])
 def test_canvas_gets_one_assignment_and_only_students_with_points(tmp_path, form):
     text = CANVAS if form == "as exported" else CANVAS.replace(", ", "§").replace(",", ";").replace("§", ", ")
-    (tmp_path / "book.csv").write_bytes(text.encode("utf-8" if form == "as exported" else "cp1252"))
+    (tmp_path / "book.csv").write_bytes(text.encode("utf-8" if form == "as exported" else "utf-8-sig"))
     files = {"müllerzoë": "müllerzoë_12346_1_x.zip", "doejane": "doejane_12345_2_x.zip"}
     command = ["gradebook", "book.csv", "--grades", "g", "--parts", "2A", "--out", "up.csv"]
     graded(tmp_path / "g", files)

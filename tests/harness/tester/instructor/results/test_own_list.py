@@ -314,13 +314,13 @@ def test_a_number_keeps_its_format_unless_that_hides_digits(value, form, text):
 
 
 LISTS = {
-    "Excel in Germany": ("cp1252", "Frühling;;\r\n\r\nname;2A;exam\r\nann;{26,67};12,5\r\n;;\r\nbob;{36};=C4*2\r\n"),
+    "Excel in Germany": ("utf-8-sig", "Frühling;;\r\n\r\nname;2A;exam\r\nann;{26,67};12,5\r\n;;\r\nbob;{36};=C4*2\r\n"),
     "a mark and quotes": ("utf-8-sig", '"name","2A","note"\n"ann","{26.67}","a ""b"",\r\nc"\n\n"bob","{36}","-5 é"'),
     "UTF-16": ("utf-16", "name\texam\t2A\r\nann\t1.5\t{26.67}\r\nbob\t@home\t{36}\r\n"),
     "Excel's own line": ("utf-8", "sep=;\nname;2A;exam\nann;{26.67};1.5\nbob;{36};\n"),
-    "short lines": ("mac_roman", "name,exam,2A\rann{,,26.67}\rbob, ü {,36}\r"),
+    "short lines": ("utf-8", "name,exam,2A\rann{,,26.67}\rbob, ü {,36}\r"),
     "decimal commas in quotes": ("utf-8", 'name,2A,exam\nann,{"26,67"},"1,5"\nbob,36.0,"2,5"\n'),
-    "semicolons without decimals": ("cp932", "name;2A;表\nann;{26,67};1\nbob;{36};2\n"),
+    "semicolons without decimals": ("utf-32", "name;2A;表\nann;{26,67};1\nbob;{36};2\n"),
 }
 """The text in braces is what the command adds."""
 

@@ -157,7 +157,7 @@ def test_stored_exceptions_follow_a_student_who_is_renamed(tmp_path, course):
     "content",
     [
         f"{HEAD}Zoë,2A,1.5,,,\n".encode("utf-16"),
-        "Name;Part;Extension\r\nZoë;2a;1,5\r\n;;\r\n".encode("cp1252"),
+        "Name;Part;Extension\r\nZoë;2a;1,5\r\n;;\r\n".encode("utf-8-sig"),
         "team,part,extension\nZoë,2A,1.5 days\n".encode("utf-8-sig"),
         f"{HEAD}Zoë,2A,2026-11-02 08:00,,,\n".encode(),
     ],
