@@ -140,14 +140,12 @@ def read_table(path: Path, option: str, is_header: Callable[[Sequence[str]], boo
     return parse_table(path, list_bytes(path, option), is_header, expected)
 
 
-def parse_table(
-    path: Path, data: bytes, is_header: Callable[[Sequence[str]], bool], expected: str, *, is_exact: bool = False
-) -> Table:
-    """Does what `read_table` does, given the file's content. With `is_exact`, a workbook's numbers are not rounded."""
+def parse_table(path: Path, data: bytes, is_header: Callable[[Sequence[str]], bool], expected: str) -> Table:
+    """Does what `read_table` does, given the file's content."""
     if not data:
         raise UsageError(f"{path} is empty; save the list again, with a first line that names the columns: {expected}")
     if is_workbook(data):
-        sheet = read_workbook(path, data, is_exact=is_exact)
+        sheet = read_workbook(path, data)
         if sheet.others:
             others = " or ".join(repr(plain(name)) for name in sheet.others)
             expected += (

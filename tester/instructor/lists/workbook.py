@@ -1,10 +1,8 @@
-"""Reads the first visible sheet of an Excel workbook as the text that it shows.
+"""Reads the first visible sheet of an Excel workbook as text.
 
 - Hidden rows are read too, and a value in merged rows applies to each of them.
-- A number is rounded as displayed, except in a gradebook.
+- A cell counts with its stored value, even if its format rounds that value or hides a part of it.
 - A percentage such as `10%` is not accepted as a number of days or points.
-- Only the displayed part of a date or time is read, so a deadline must show its time of day.
-- A duration includes its whole days in the format `[h]:mm:ss`, but not in the format `h:mm:ss`.
 - A formula is read as its saved result. A command stops if a column that it needs has `#N/A` or no saved result.
 
 The time taken depends only on the number of non-empty cells in that sheet. Other sheets are read only far enough to
@@ -22,7 +20,7 @@ from pathlib import Path
 from typing import Any
 
 from labrpc.errors import UsageError
-from tester.instructor.lists.number_formats import formatted, unrounded
+from tester.instructor.lists.number_formats import formatted
 
 __all__ = ["NOT_CALCULATED", "Sheet", "is_workbook", "read_workbook", "sheets_in_order"]
 
@@ -65,10 +63,8 @@ def sheets_in_order(book: Any) -> list[Any]:
     return sorted(book.worksheets, key=lambda sheet: sheet.sheet_state != "visible")
 
 
-def read_workbook(path: Path, data: bytes, *, is_exact: bool = False) -> Sheet:
+def read_workbook(path: Path, data: bytes) -> Sheet:
     """Parses `data`, the content of the file at `path`. A merged cell's text is repeated in each row that it spans.
-
-    With `is_exact`, numbers also have the digits that their formats hide.
 
     Raises:
         UsageError: the file is not a readable workbook, or openpyxl is not installed.
@@ -91,7 +87,7 @@ def read_workbook(path: Path, data: bytes, *, is_exact: bool = False) -> Sheet:
         with warnings.catch_warnings(action="ignore"):  # about features that openpyxl could not save again
             book = openpyxl.load_workbook(io.BytesIO(data), read_only=True, keep_links=False)
             first, *rest = sheets_in_order(book)
-            for row, column, text in _cells(first, merged, is_exact=is_exact):
+            for row, column, text in _cells(first, merged):
                 rows.setdefault(row, {})[column] = text
             others = tuple(sheet.title for sheet in rest if next(_cells(sheet, []), None))
     except Exception as error:  # openpyxl raises many kinds of error for a file that is not a workbook
@@ -137,7 +133,7 @@ def _columns_with_content(rows: dict[int, dict[int, str]]) -> tuple[int, ...]:
     return tuple(sorted(first_headings.union(*shorter)))
 
 
-def _cells(sheet: Any, merged: list[Any], *, is_exact: bool = False) -> Iterator[tuple[int, int, str]]:
+def _cells(sheet: Any, merged: list[Any]) -> Iterator[tuple[int, int, str]]:
     """Yields (row, column, text) for each cell with content. At the end, adds the sheet's merged areas to `merged`.
 
     This calls openpyxl's parser directly, because the public interface has three drawbacks. It creates every cell up to
@@ -163,12 +159,11 @@ def _cells(sheet: Any, merged: list[Any], *, is_exact: bool = False) -> Iterator
             return cell
 
     book = sheet.parent
-    as_text = unrounded if is_exact else formatted
     with sheet._get_source() as source:
         parser = Parser(source, sheet._shared_strings, True, book.epoch, book._date_formats, book._timedelta_formats)
         for _, row in parser.parse():
             for cell in (ReadOnlyCell(sheet, **fields) for fields in row if fields["value"] is not None):
-                text = cell.value if cell.data_type == "e" else as_text(cell.value, cell.number_format)
+                text = cell.value if cell.data_type == "e" else formatted(cell.value, cell.number_format)
                 yield cell.row, cell.column, text
     merged += parser.merged_cells.mergeCell if parser.merged_cells else ()
 

@@ -132,8 +132,7 @@ class Export:
 def table_in(path: Path, data: bytes) -> Table:
     """Returns the table in `data`, which is the content of the list at `path`."""
     expected = "one for the student and one for the points, such as name,2A"
-    # A cell that shows 12 may hold the grade 12.46, which must neither be copied as 12 nor be compared as 12.
-    return parse_table(path, data, lambda columns: not WHO.isdisjoint(columns), expected, is_exact=True)
+    return parse_table(path, data, lambda columns: not WHO.isdisjoint(columns), expected)
 
 
 def column_for_points(table: Table, column: str, parts: Sequence[str], path: Path) -> int:

@@ -1,4 +1,4 @@
-"""A cell that we read means what the sheet shows, and a cell that we write is no formula under any separator."""
+"""A cell that we read means what the sheet stores, and a cell that we write is no formula under any separator."""
 
 from __future__ import annotations
 
@@ -20,33 +20,32 @@ from tester.instructor.lists.spreadsheet import SheetRow, read_table
 from tester.instructor.results.gradebook import Filled
 
 AT = datetime(2025, 5, 5, 18, 30, 40)
-SHOWN = [
+CELLS = [
     (date(2025, 5, 5), "mm-dd-yy", "2025-05-05"),
-    (AT, '[$-F800]dddd, d"th" mmmm yyyy;@', "2025-05-05"),
-    (AT, "m/d/yy h:mm AM/PM", "2025-05-05 18:30:00"),
+    (AT, '[$-F800]dddd, d"th" mmmm yyyy;@', "2025-05-05 18:30:40"),
+    (AT, "m/d/yy h:mm AM/PM", "2025-05-05 18:30:40"),
     (AT, 'yyyy-mm-dd"T"hh:mm:ss"Z"', "2025-05-05 18:30:40Z"),
-    (AT, "h:mm", "18:30:00"),
+    (AT, "h:mm", "2025-05-05 18:30:40"),
+    (AT, 'yyyy-mm-dd hh:mm "UTC"', "2025-05-05 18:30:40 UTC"),
+    (AT, "DD.MM.YYYY HH:MM:SS", "2025-05-05 18:30:40"),
     (date(2025, 5, 5), "DD.MM.YYYY HH:MM", "2025-05-05 00:00:00"),
     (time(2, 5), "h:mm:ss", "02:05:00"),
     (timedelta(hours=49, seconds=5), "[h]:mm:ss", "49:00:05"),
     (0.1, "0%", "10%"),
     (42, "000000", "000042"),
-    (1234, '"s"00\\-000', "s01-234"),
-    (2.5, "0", "3"),
-    (1.005, "0.00", "1.01"),
-    (2, "#.##", "2"),
+    (1234, '"s"00\\-000', "01234"),
+    (0.1246, "0%", "12.46%"),
+    (10, '0"%"', "10"),
+    (2.5, "0", "2.5"),
+    (2.5, "000", "2.5"),
+    (1.005, "0.00", "1.005"),
     (1.1 * 3, "General", "3.3"),
     (123456789012, "@", "123456789012"),
-    (1234.5, "#,##0.00", "1234.50"),
-    (1500, "0.0,", "1.5"),
+    (1234.5, "#,##0.00", "1234.5"),
     (-5, "0_);[Red](0)", "-5"),
-    (-0.01, "0", "0"),
-    (0, '_(* #,##0_);_(* \\(#,##0\\);_(* "-"_);_(@_)', "0"),
-    (2, '[=1]0" day";0" days"', "2 days"),
-    (1.49, "# ?/?", "1.5"),
-    (12345, "0.00E+00", "1.23E+04"),
-    (5, ";;;", ""),
-    ("ann", '@"@example.org"', "ann@example.org"),
+    (12345, "0.00E+00", "12345"),
+    (5, ";;;", "5"),
+    ("ann", '@"@example.org"', "ann"),
     (True, "0", "TRUE"),
 ]
 
@@ -64,11 +63,11 @@ def rows_in(path: Path, book: openpyxl.Workbook | None = None) -> tuple[SheetRow
     return read_table(path, "", lambda columns: "name" in columns, "name").rows
 
 
-@pytest.mark.parametrize(("value", "form", "shown"), SHOWN, ids=[each[1] for each in SHOWN])
-def test_a_cell_means_what_the_sheet_shows(tmp_path, value, form, shown):
+@pytest.mark.parametrize(("value", "form", "text"), CELLS, ids=[each[1] for each in CELLS])
+def test_a_cell_counts_with_its_stored_value(tmp_path, value, form, text):
     book = book_of(["ann", value])
     book.active["B2"].number_format = form
-    assert rows_in(tmp_path / "a.xlsx", book)[0].cells["value"] == shown
+    assert rows_in(tmp_path / "a.xlsx", book)[0].cells["value"] == text
 
 
 @pytest.mark.parametrize(("value", "what"), [("#N/A", "#N/A"), ("#DIV/0!", "#DIV/0!"), ("=1+1", "without a result")])

@@ -23,7 +23,7 @@ from tester.cli import app
 from tester.instructor.lists import own_list
 from tester.instructor.lists.archives import zipped
 from tester.instructor.lists.edit_csv import edited_csv
-from tester.instructor.lists.number_formats import number_in, unrounded
+from tester.instructor.lists.number_formats import number_in
 from tester.instructor.lists.spreadsheet import Table
 from tester.instructor.results.gradebook import fill
 from tests.harness.tester.instructor.results.test_gradebook import CANVAS, graded, read
@@ -303,14 +303,6 @@ def test_a_workbook_becomes_csv_without_rounding():
     save(class_book())
     golden(run("class.xlsx", "up.csv"))
     assert Path("up.csv").read_text() == "name,exam,2A,next\nann,12.46,20,\nbob,7.5,27,\n"
-
-
-@pytest.mark.parametrize(
-    ("value", "form", "text"),
-    [(7, "000", "007"), (12.5, "0.00", "12.50"), (9.96, "0", "9.96"), (0.1, "0%", "10%"), (0.1246, "0%", "12.46%")],
-)
-def test_a_number_keeps_its_format_unless_that_hides_digits(value, form, text):
-    assert unrounded(value, form) == text
 
 
 LISTS = {
