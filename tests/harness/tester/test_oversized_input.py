@@ -15,7 +15,7 @@ from labrpc.wire import socket_messages
 from labrpc.wire.journal import Journal
 from tester.base.course_parts import read_course
 from tester.course.submission import folders_and_archives
-from tester.course.submission.folders_and_archives import MOST_FILE, Refused, ZipSource, archive_source
+from tester.course.submission.folders_and_archives import Refused, ZipSource, archive_source
 from tester.course.submission.limited_process import apart
 from tester.instructor.lists.workbook import read_workbook
 
@@ -38,18 +38,20 @@ def zip_of(method, *pieces):
 
 @pytest.mark.slow
 @METHODS
-def test_a_zip_bomb_is_unpacked_only_up_to_the_limit(method):
+def test_a_zip_bomb_is_refused_before_it_is_unpacked(method):
     bomb = zip_of(method, *[bytes(CAP)] * 2)
 
-    assert capped(lambda: ZipSource(bomb).read(["a.py"])) == {"a.py": bytes(MOST_FILE + 1)}
+    with pytest.raises(Refused, match="zip bomb"):
+        capped(lambda: ZipSource(bomb).read(["a.py"]))
 
 
 @pytest.mark.slow
-def test_an_lzma_member_that_asks_for_a_huge_dictionary_does_not_get_it():
+def test_an_lzma_member_that_asks_for_a_huge_dictionary_is_refused():
     archive = bytearray(zip_of(zipfile.ZIP_LZMA, b"pass"))
     struct.pack_into("<I", archive, archive.index(b"a.py") + len("a.py") + 5, 1 << 30)
 
-    assert capped(lambda: ZipSource(bytes(archive)).read(["a.py"])) == {"a.py": b"pass"}
+    with pytest.raises(Refused, match="too large for memory"):
+        capped(lambda: ZipSource(bytes(archive)).read(["a.py"]))
 
 
 @METHODS
