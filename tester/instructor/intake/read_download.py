@@ -10,17 +10,17 @@ from __future__ import annotations
 
 import os
 from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
+from contextlib import AbstractContextManager
 from dataclasses import replace
 from functools import partial
 from pathlib import Path
-from typing import Any
+from typing import IO, Any
 
 from labrpc.errors import UsageError
 from tester.base.text import some
 from tester.course.commands import on_os_error
 from tester.course.runs.grades_database import FILE as GRADES
 from tester.course.submission.folders_and_archives import (
-    FolderSource,
     Refused,
     SubmissionSource,
     archive_source,
@@ -68,7 +68,8 @@ Deadlines = Callable[[str], float | None]
 
 _FEW = 5
 """A class's archive with fewer submissions than this gets a warning: it may hold versions of one student's work."""
-_MOST_METADATA = 64 << 20
+_METADATA_CPU_S = 600
+"""The CPU time for reading Gradescope's metadata file, which grows with every upload of the class."""
 
 _LOOSE = (*OTHER_ARCHIVES, ".py", BUNDLE)
 """The extensions of files that were probably handed in as work, though they are no supported archives."""
@@ -201,7 +202,7 @@ def _class_in(folder: Path) -> Path:
 
 def _take_entries(path: Path, parts: Collection[str], rev: str, until: Deadlines) -> Iterator[Taken]:
     folder = _class_in(path)
-    owners = _owners([entry.name for entry in _entries(folder)], folder.resolve().name, lambda: FolderSource(folder))
+    owners = _owners([entry.name for entry in _entries(folder)], folder.resolve().name, folder)
     entries = [entry for entry in _entries(folder) if _may_be_submitted(entry) or entry.name in owners]
     if not entries:
         raise UsageError(
@@ -226,19 +227,17 @@ def _take_entry(entry: Path, parts: Collection[str], rev: str, until: Deadlines,
     return list(_take_file(entry, parts, is_one=has_owner, is_alone=False))
 
 
-def _owners(
-    names: Collection[str], folder: str, source: Callable[[], SubmissionSource]
-) -> dict[str, tuple[Owner, ...]]:
+def _owners(names: Collection[str], folder: str, download: Path) -> dict[str, tuple[Owner, ...]]:
     """Maps each submission in a download to its owners.
 
     Args:
         names: the names of the download's entries.
         folder: the name of the download's folder.
-        source: opens the download. It is called only to read Gradescope's metadata file.
+        download: the download's folder or archive. It is opened only to read Gradescope's metadata file.
     """
     found: dict[str, tuple[Owner, ...]] = {name: (owner,) for name, owner in owners_in(names, folder).items()}
     if METADATA in names:
-        submitters = _submitters(source)
+        submitters = _submitters(download)
         for name, students in submitters.items():
             if name in names:
                 found[name] = tuple(
@@ -247,24 +246,32 @@ def _owners(
     return found
 
 
-def _submitters(source: Callable[[], SubmissionSource]) -> dict[str, list[tuple[str, str, str]]]:
+def _submitters(download: Path) -> dict[str, list[tuple[str, str, str]]]:
     """Reads Gradescope's metadata file in a child process. Raises `UsageError` if that fails."""
 
     def read() -> dict[str, list[tuple[str, str, str]]]:
         try:
-            files = source()
-            paths = [member.path for member in files.members() if member.path.rpartition("/")[2] == METADATA]
-            path = min(paths, key=lambda path: path.count("/"))  # students may have a file of that name, too
-            return submitters_in(files.read([path], _MOST_METADATA)[path])
+            with _open_metadata(download) as file:
+                return submitters_in(file)
+        except OSError as error:
+            raise UsageError(f"{download / METADATA} cannot be read: {error.strerror or error}") from None
         except ImportError:
             raise UsageError(f"{METADATA} cannot be read without PyYAML: pip install pyyaml") from None
         except (Refused, ValueError) as error:
             raise UsageError(one_line(str(error))) from None
 
     try:
-        return dict(apart(read))
+        return dict(apart(read, cpu_s=_METADATA_CPU_S, wall_s=2 * _METADATA_CPU_S))
     except Overrun as error:
         raise UsageError(f"{METADATA} cannot be read: {error}") from None
+
+
+def _open_metadata(download: Path) -> AbstractContextManager[IO[bytes]]:
+    if download.is_dir():
+        return (download / METADATA).open("rb")
+    archive = archive_source(download, is_class=True)
+    paths = [member.path for member in archive.members() if member.path.rpartition("/")[2] == METADATA]
+    return archive.stream(min(paths, key=lambda path: path.count("/")))  # students may have a file of that name, too
 
 
 def _entries(folder: Path) -> list[Path]:
@@ -331,7 +338,7 @@ def _take_archive(path: Path, parts: Collection[str], *, only_downloads: bool) -
         yield Taken(take_file(path, parts)) if "is_one" in data else _taken(name, data)
         return
     students = data["students"]
-    owners = _owners([entry for entry, _, _ in students], data["folder"], lambda: archive_source(path, is_class=True))
+    owners = _owners([entry for entry, _, _ in students], data["folder"], path)
     for entry, found, archives in students:
         if entry in owners or archives or "loose" not in found or _is_loose(entry):
             taken = _take_from_archive(path, entry, found, archives, parts, only_downloads=only_downloads)

@@ -14,7 +14,7 @@ import json
 import re
 from collections.abc import Iterable, Iterator
 from pathlib import Path
-from typing import Any
+from typing import IO, Any
 
 import msgspec
 
@@ -54,6 +54,8 @@ MOST_MINUTES, DEFAULT_CPUS = 40, 0.5
 """The longest time limit that Gradescope allows an autograder, and the number of CPUs that it gives one by default."""
 DEFAULT_BYTES = 768 << 20
 """The memory that Gradescope gives an autograder by default."""
+_MOST_LEVELS = 100
+"""How deeply the lists and tables in `METADATA` may be nested. The parser's time grows with the square of the depth."""
 
 
 def owners_in(names: Iterable[str]) -> dict[str, Owner]:
@@ -92,7 +94,7 @@ class _Submission(msgspec.Struct):
     submitters: list[_Submitter] = msgspec.field(name=":submitters", default_factory=list)
 
 
-def submitters_in(metadata: bytes) -> dict[str, list[tuple[str, str, str]]]:
+def submitters_in(metadata: IO[bytes]) -> dict[str, list[tuple[str, str, str]]]:
     """Parses submission_metadata.yml. Maps each folder to a (name, e-mail address, student ID) for each author.
 
     Raises:
@@ -102,13 +104,38 @@ def submitters_in(metadata: bytes) -> dict[str, list[tuple[str, str, str]]]:
 
     loader = getattr(yaml, "CBaseLoader", yaml.BaseLoader)  # all values are texts, and no tag has a meaning
     try:
-        submissions = msgspec.convert(yaml.load(metadata, Loader=loader), dict[str, _Submission])
+        text = yaml.emit(_only_submitters(yaml.parse(metadata, Loader=loader)))
+        submissions = msgspec.convert(yaml.load(text, Loader=loader), dict[str, _Submission])
     except (yaml.YAMLError, msgspec.ValidationError) as error:
         raise Refused(f"{METADATA} cannot be read: {' '.join(str(error).split())[:200]}") from None
     return {
         folder: [(user.name or user.email or folder, user.email, user.sid) for user in submission.submitters]
         for folder, submission in submissions.items()
     }
+
+
+def _only_submitters(events: Iterable[Any]) -> Iterator[Any]:
+    """Filters the YAML parser's events for `METADATA`, so that each submission has only its field `:submitters`.
+
+    The other fields hold the autograder's output for every upload, which can be more than fits into memory.
+    """
+    import yaml
+
+    level = 0  # the folders are at level 1, and the keys and values of their fields take turns at level 2
+    is_key, is_wanted = True, False
+    for event in events:
+        if isinstance(event, yaml.CollectionEndEvent):
+            level -= 1
+        elif level == 2:
+            if is_key:
+                is_wanted = isinstance(event, yaml.ScalarEvent) and event.value == ":submitters"
+            is_key = not is_key
+        if level < 2 or is_wanted:
+            yield event
+        if isinstance(event, yaml.CollectionStartEvent):
+            level += 1
+        if level > _MOST_LEVELS:
+            raise Refused(f"{METADATA} is nested more than {_MOST_LEVELS} levels deep; export the submissions again")
 
 
 def days_late(metadata: Path, zone: datetime.tzinfo | None = None) -> float:

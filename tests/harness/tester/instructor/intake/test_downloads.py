@@ -5,6 +5,7 @@ from __future__ import annotations
 import io
 import shutil
 import tarfile
+import tracemalloc
 import zipfile
 from collections.abc import Mapping
 from pathlib import Path
@@ -17,6 +18,7 @@ from tester.course.submission.submission import Refusal, Submission
 from tester.course.submission.submission_names import alike
 from tester.instructor.intake.download_names import owners_in
 from tester.instructor.intake.read_download import doubtful, passed_over, take_all
+from tester.instructor.lists.archives import packed
 from tester.instructor.platforms.gradescope import submitters_in
 from tester.instructor.platforms.owner import Owner
 from tests.harness.tester.instructor.recorded import of_students
@@ -306,4 +308,42 @@ def test_gradescopes_list_that_cannot_be_read_stops_the_grading(tmp_path):
     folder = unpacked({**GRADESCOPE, "assignment_4711_export/submission_metadata.yml": b"a: [b"}, tmp_path)
     with pytest.raises(UsageError, match=r"submission_metadata\.yml cannot be read: while parsing"):
         found(folder)
-    assert submitters_in(METADATA)["submission_11"] == [("Zoë Müller", "zoe@example.edu", "0042")]
+    assert submitters_in(io.BytesIO(METADATA))["submission_11"] == [("Zoë Müller", "zoe@example.edu", "0042")]
+
+
+def with_history(megabytes: int) -> bytes:
+    """Returns `METADATA` with the output of earlier uploads, whose other submitters must not count, in its middle."""
+    upload = b"  - :submitters: [{':name': Eve}]\n    :output: " + b"x" * 100_000 + b"\n"
+    return METADATA.replace(b"submission_12:", b"  :history:\n" + upload * 10 * megabytes + b"submission_12:")
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("form", ["folder", "export.zip", "export.tar"])
+def test_gradescopes_list_is_read_to_its_end(tmp_path, form):
+    files = {**GRADESCOPE, "assignment_4711_export/submission_metadata.yml": with_history(70)}
+    if form == "folder":
+        unpacked(files, tmp_path / form)
+    else:
+        (tmp_path / form).write_bytes(packed(files, form))
+
+    owners = {owner.student for taken in take_all([str(tmp_path / form)]) for owner in taken.owners}
+
+    assert owners == {"Zoë Müller", "Jane Doe", "Li Wei"}
+
+
+@pytest.mark.slow
+def test_the_results_in_gradescopes_list_are_not_held_in_memory():
+    expected, file = submitters_in(io.BytesIO(METADATA)), io.BytesIO(with_history(10))
+
+    tracemalloc.start()
+    submitters = submitters_in(file)
+    _, most = tracemalloc.get_traced_memory()
+    tracemalloc.stop()
+
+    assert submitters == expected
+    assert most < 2_000_000
+
+
+def test_gradescopes_list_may_not_be_nested_without_end():
+    with pytest.raises(folders_and_archives.Refused, match="more than 100 levels"):
+        submitters_in(io.BytesIO(b"submission_1: {':results': " + b"[" * 100_000))
