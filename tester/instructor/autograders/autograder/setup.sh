@@ -27,7 +27,7 @@ elif is_at_least 10; then
     python3 -I -m venv "$WORK"
     pip_install "$WORK" --only-binary :all: py-rattler==0.30.0
     RATTLER_CACHE_DIR="$WORK/cache" "$WORK/bin/python" -I - "$SOURCE/python" "$WANTED" <<'PYTHON'
-import asyncio, sys
+import asyncio, os, sys
 from rattler import VirtualPackage, install, solve
 
 async def main():
@@ -37,6 +37,8 @@ async def main():
     await install(packages, sys.argv[1], show_progress=False)
 
 asyncio.run(main())
+# A thread of rattler may still need the interpreter, and would crash the process if Python shut down as usual.
+os._exit(0)
 PYTHON
     PYTHON="$SOURCE/python/bin/python3"
 else

@@ -242,6 +242,34 @@ def test_the_image_gets_a_suitable_python(tmp_path: Path, minor: int, rules: str
     assert stat.S_IMODE((source / "secret").stat().st_mode) == 0o600
 
 
+RATTLER = """
+import atexit, os
+
+class VirtualPackage:
+    detect = list
+
+async def solve(*arguments, **options): pass
+
+async def install(packages, folder, **options):
+    if folder == "full":
+        raise OSError("no space left")
+    atexit.register(os.abort)
+"""
+"""Stands for py-rattler, whose thread crashes Python 3.10 while the interpreter shuts down."""
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("folder", "code"), [("python", 0), ("full", 1)])
+def test_the_installer_of_python_fails_only_if_the_installation_does(tmp_path: Path, folder: str, code: int) -> None:
+    setup = (ROOT / "tester" / "instructor" / "autograders" / "autograder" / "setup.sh").read_text()
+    [installer] = re.findall(r"<<'PYTHON'\n(.*?)\nPYTHON\n", setup, re.DOTALL)
+    (tmp_path / "rattler.py").write_text(RATTLER)
+
+    done = subprocess.run([sys.executable, "-c", installer, folder, "3.13"], cwd=tmp_path, capture_output=True)
+
+    assert done.returncode == code
+
+
 # ---------------------------------------------------------------------- a submission
 
 
