@@ -106,11 +106,10 @@ def test_gradescope_follows_the_courses_lab(tmp_path, monkeypatch, is_old, rules
     Path("course.toml").write_text(rules)
     Path("secret").write_text("0123456789abcdef")
 
-    code, printed = run_tester("gradescope", "--parts", "2A")
+    code, _ = run_tester("gradescope", "--parts", "2A", "--minutes", "20")
 
     with zipfile.ZipFile("autograder.zip") as archive:
         assert (code, tomllib.loads(archive.read("course.toml").decode()).get("runs")) == (0, packed)
-    assert ("only the runs that finish will count" in printed) == (packed == 20)
 
 
 @pytest.mark.slow

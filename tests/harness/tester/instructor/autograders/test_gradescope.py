@@ -28,6 +28,7 @@ from tester.instructor.autograders.gradescope_zip import AutograderSettings, aut
 from tester.instructor.platforms.gradescope import days_late
 from tester.instructor.results.results_json import fault_json
 from tests.harness.conftest import ROOT
+from tests.harness.own_pytest import run_tester
 from tests.harness.students_labs import copy_bytecode
 from tests.harness.tester.instructor.autograders.gradescope_format import assert_is_gradescope
 
@@ -390,18 +391,23 @@ def test_without_metadata_a_submission_is_in_time(tmp_path: Path, capsys: pytest
 
 
 @pytest.mark.slow
-def test_too_little_time_is_told_before_anything_is_uploaded(tmp_path: Path, inputs: tuple[Path, Path]) -> None:
-    fixed = ["gradescope", "--course", inputs[0], "--hidden-seed-file", inputs[1], "--out", tmp_path / "a.zip"]
+def test_too_little_time_is_refused_before_anything_is_written(tmp_path: Path, inputs: tuple[Path, Path]) -> None:
+    out = tmp_path / "a.zip"
+    fixed = ["gradescope", "--course", inputs[0], "--hidden-seed-file", inputs[1], "--out", out]
 
-    def said(options: str) -> str:
-        return " ".join(CliRunner().invoke(app, [*map(str, fixed), *options.split()]).stderr.split())
+    def said(options: str, code: int) -> str:
+        out.unlink(missing_ok=True)
+        exit_code, printed = run_tester(*map(str, fixed), *options.split())
+        assert (exit_code, out.exists()) == (code, code == 0), printed
+        return " ".join(printed.split())
 
-    assert "may lose points" in said("--minutes 3")
-    assert "--minutes" not in said("--parts 2A"), "the default runs fit the default limit"
-    [enough] = re.findall(r"use --minutes (\d+)", said("--parts 2A --runs 20"))
-    fits = said(f"--parts 2A --runs 20 --minutes {enough}")
-    assert (f"about {enough} minutes" in fits, "--minutes" in fits, "--workers" in fits) == (True, False, False)
-    assert "--workers" in said("--workers 2")
+    assert "--minutes" not in said("", 2), "Gradescope allows no limit that is enough for all parts"
+    assert "Autograder Points to 60," in said("--parts 2A", 0)
+    [enough] = re.findall(r"use --minutes (\d+)", said("--parts 2A --runs 20", 2))
+    said(f"--parts 2A --runs 20 --minutes {int(enough) - 1}", 2)
+    assert "--workers" not in said(f"--parts 2A --runs 20 --minutes {enough}", 0)
+    said("--cpus 4 --minutes 15", 2)
+    assert "--workers" in said("--cpus 4 --minutes 15 --workers 4", 0)
 
 
 @pytest.mark.smoke("tester gradescope")

@@ -114,7 +114,8 @@ def test_what_a_test_prints_stays_out_of_an_archive_on_the_standard_output():
     add_test("print('printed later')")
     test_file = Path("tests/labs/test_2b_ours.py")
     test_file.write_text(test_file.read_text().replace("    cluster =", "    print('printed first')\n    cluster ="))
-    done = subprocess.run([sys.executable, "-m", "tester", "gradescope", "--out", "-"], capture_output=True, check=True)
+    command = [sys.executable, "-m", "tester", "gradescope", "--parts", "2B", "--out", "-"]
+    done = subprocess.run(command, capture_output=True, check=True)
     assert done.stdout.startswith(b"PK")
     assert b"printed first\n" not in done.stdout
     assert b"printed later\n" not in done.stdout
@@ -126,7 +127,7 @@ def test_each_command_refuses_before_it_writes():
     assert run_tester("release")[0] == 0
     Path("course.toml").write_text("")
     before = files_in(".")
-    for command in ("release other", "release lab --force", "update lab", "gradescope"):
+    for command in ("release other", "release lab --force", "update lab", "gradescope --parts 2B"):
         code, printed = run_tester(*command.split(), "--course", "course.toml")
         assert (code, printed.count("test_ours crashed")) == (2, 1), printed
     assert files_in(".") == before
