@@ -32,7 +32,10 @@ if sys.platform != "win32":
 __all__ = ["CPU_SECONDS", "MEMORY_BYTES", "PROTECTIONS", "Confinement"]
 
 MEMORY_BYTES = 1 << 30
-"""The limit on a child's address space."""
+"""The address space that a child may use beyond the interpreter's starting size.
+
+That size depends on the machine: a free-threaded Python reserves more than 1 GiB before it runs any code.
+"""
 
 CPU_SECONDS = 600
 """The limit on a child's CPU time.
@@ -68,6 +71,7 @@ class Confinement:
 
     def __init__(self, view: str) -> None:
         self._user, self._group = os.getuid(), os.getgid()
+        self._memory_bytes = _address_space() + MEMORY_BYTES
         self.no_namespaces = view or namespaces.unavailable()
         """The reason why children cannot get their own namespaces, or "" if they can."""
         self.has_files = not self.no_namespaces or bool(seccomp.unavailable())
@@ -105,14 +109,14 @@ class Confinement:
         _close_descriptors(keep)
         if self.missing["limits"]:
             with contextlib.suppress(OSError, ValueError):
-                _set_limits()  # those that this machine accepts
+                _set_limits(self._memory_bytes)  # those that this machine accepts
         for name, step in self._steps().items():
             if not self.missing[name]:
                 step()
 
     def _steps(self) -> dict[str, Callable[[], None]]:
         return {
-            "limits": _set_limits,
+            "limits": lambda: _set_limits(self._memory_bytes),
             "capabilities": self._drop_privileges,
             "system calls": lambda: seccomp.refuse_the_rest(has_files=self.has_files),
         }
@@ -170,11 +174,19 @@ def _close_descriptors(keep: int) -> None:
         os.closerange(keep + 1, 1 << 16)
 
 
-def _set_limits() -> None:
+def _address_space() -> int:
+    """Returns the bytes of address space that this process has. Only Linux limits them, so elsewhere it returns 0."""
+    if sys.platform != "linux":
+        return 0
+    pages = int(Path("/proc/self/statm").read_bytes().split()[0])
+    return pages * resource.getpagesize()
+
+
+def _set_limits(memory_bytes: int) -> None:
     """Sets each limit that this machine accepts, and then raises the first refusal. macOS refuses that on memory."""
     refusals = []
     for limit, value in (
-        (resource.RLIMIT_AS, MEMORY_BYTES),
+        (resource.RLIMIT_AS, memory_bytes),
         (resource.RLIMIT_CPU, CPU_SECONDS),
         (resource.RLIMIT_FSIZE, _FILE_BYTES),
         (resource.RLIMIT_NOFILE, _OPEN_FILES),

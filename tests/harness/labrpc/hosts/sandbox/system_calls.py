@@ -2,6 +2,7 @@
 # the folder of labrpc, and why there is no view.
 import ctypes
 import json
+import mmap
 import os
 import resource
 import sys
@@ -12,8 +13,9 @@ sys.path.append(ROOT)
 from labrpc.hosts.sandbox.confinement import Confinement  # noqa: E402
 
 libc = ctypes.CDLL(None, use_errno=True)
+reserved = mmap.mmap(-1, 2 << 30, flags=mmap.MAP_PRIVATE, prot=mmap.PROT_READ)  # as by a free-threaded Python
 confinement = Confinement(VIEW)
-LIMITS = ("AS", "FSIZE", "CORE", "NPROC")
+LIMITS = ("FSIZE", "CORE", "NPROC")
 reading, writing = os.pipe()
 sibling = confinement.fork()
 if sibling == 0:
@@ -52,6 +54,7 @@ if pid == 0:
         "temporary": attempt(lambda: os.close(os.open("/tmp/mine", os.O_CREAT | os.O_WRONLY))),
         "processes": listed("/proc"),
         "ids": [os.getuid(), os.getgid(), os.getpid(), os.getppid()],
+        "memory": [attempt(lambda size=size: mmap.mmap(-1, size << 20).close()) for size in (900, 1100)],
         "limits": [resource.getrlimit(getattr(resource, f"RLIMIT_{limit}"))[1] for limit in LIMITS],
         "sees Python": os.path.exists(os.__file__),
     }

@@ -34,7 +34,7 @@ with_namespaces = pytest.mark.skipif(bool(NO_NAMESPACES), reason=f"no namespaces
 
 CHILD = (Path(__file__).parent / "system_calls.py").read_text()
 
-EPERM = 1
+EPERM, ENOMEM = 1, 12
 EXPECTED_OTHERWISE = {"write outside": (30,), "write below labrpc": (30,), "open 100 files": (24,)}
 """Attempts that something other than the list of system calls stops, and the error of each."""
 
@@ -68,7 +68,8 @@ def test_the_kernel_refuses_what_no_server_needs():
         "temporary": 0,
         "processes": [],
         "ids": [1000, 1000, 1, 0],
-        "limits": [1 << 30, 4 << 20, 0, 0],
+        "memory": [0, ENOMEM],
+        "limits": [4 << 20, 0, 0],
         "sees Python": not os.__file__.startswith("/tmp/"),  # a server has a /tmp of its own
     }
 
@@ -79,7 +80,8 @@ def test_without_namespaces_no_file_can_be_opened_and_the_rest_still_holds():
     attempts, facts = confined("bubblewrap is not installed")
     assert set(attempts.values()) == {EPERM}
     assert (facts["temporary"], facts["processes"]) == (EPERM, EPERM)
-    assert facts["limits"] == [1 << 30, 4 << 20, 0, 0]
+    assert facts["memory"] == [0, ENOMEM]
+    assert facts["limits"] == [4 << 20, 0, 0]
 
 
 @pytest.mark.slow
