@@ -13,6 +13,7 @@ from collections.abc import Sequence
 from pathlib import Path
 
 from labrpc.base.decision_ledger import Ledger
+from labrpc.base.folder_walk import files_below
 from labrpc.hosts.code.bundle import CodeBundle
 from labrpc.virtual.debugger import Break, DebuggedMachines, Terminal, check_line
 from labrpc.virtual.step_machine import StepMachines
@@ -31,7 +32,7 @@ class LeftDebugger(BaseException):
 def calls_breakpoint(code: CodeBundle | Path) -> bool:
     """Whether the code under test calls `breakpoint()`. `code` is a bundle, or the folder of a solution."""
     if isinstance(code, Path):
-        files = (file for package in PACKAGES for file in (code / package).rglob("*.py"))
+        files = (file for package in PACKAGES for file in files_below(code / package, "*.py"))
         texts = [file.read_text(encoding="utf-8", errors="replace") for file in files]
     else:
         texts = list(code.sources.values())

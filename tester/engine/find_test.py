@@ -5,6 +5,7 @@ from __future__ import annotations
 import re
 from pathlib import Path
 
+from labrpc.base.folder_walk import files_below
 from labrpc.errors import UsageError
 from tester.base.course_parts import use_nearest_course
 
@@ -50,5 +51,5 @@ def has_own_servers(file: Path) -> bool:
 
 def own_test_files() -> list[Path]:
     """Returns the test files in the current folder and below tests/ that use the `own_cluster` fixture."""
-    files = sorted((*Path().glob("test_*.py"), *Path("tests").rglob("test_*.py")))
+    files = sorted((*Path().glob("test_*.py"), *files_below(Path("tests"), "test_*.py")))
     return [file for file in files if file.is_file() and has_own_servers(file)]

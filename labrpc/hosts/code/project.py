@@ -7,6 +7,8 @@ from collections.abc import Iterable, Iterator
 from pathlib import Path
 from typing import NamedTuple
 
+from labrpc.base.folder_walk import files_below
+
 __all__ = ["Project", "import_name", "is_generated", "is_installed", "is_within", "modules_in"]
 
 
@@ -38,7 +40,7 @@ def modules_in(name: str, place: Path) -> Iterator[tuple[str, Path]]:
     """Yields the full name and the file of each module in `place`, which is the file or package folder of `name`."""
     if place.suffix == ".py" and place.is_file():
         yield name, place
-    for path in sorted(place.rglob("*.py")) if place.is_dir() else ():
+    for path in sorted(files_below(place, "*.py")):
         parts = path.relative_to(place).with_suffix("").parts
         if "__pycache__" not in parts:
             yield ".".join((name, *(parts[:-1] if parts[-1] == "__init__" else parts))), path

@@ -49,7 +49,8 @@ def git_folder(path: Path) -> Path | None:
         if inner.is_symlink() or not inner.is_dir():
             raise Refused("its .git is not a folder but points elsewhere; submit a full clone")
         return inner
-    is_bare = (path / "HEAD").is_file() and (path / "objects").is_dir() and (path / "refs").is_dir()
+    # Unlike `Path.is_file`, this does not raise if the folder may not be read.
+    is_bare = os.path.isfile(path / "HEAD") and (path / "objects").is_dir() and (path / "refs").is_dir()
     return path if is_bare else None
 
 

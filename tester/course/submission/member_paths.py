@@ -6,13 +6,13 @@ import re
 import unicodedata
 from collections.abc import Iterable, Iterator, Sequence
 
+from labrpc.base.folder_walk import MOST_FOLDERS
 from tester.course.submission.folders_and_archives import Member, Refused
 from tester.course.submission.submission_names import PACKAGES
 
 __all__ = ["checked", "folded", "is_passed_over", "plain_path"]
 
 _MOST_PATH = 4096
-_MOST_FOLDERS = 64
 _NOT_LOOKED_INTO = ("__MACOSX", "__pycache__")
 
 
@@ -27,7 +27,9 @@ def checked(members: Iterable[Member]) -> Iterator[Member]:
 
 def _problem_of(path: str) -> str:
     """Says why `path` is unsafe, in words that follow the path in a sentence. Returns "" if it is safe."""
-    if len(path) > _MOST_PATH or path.count("/") > _MOST_FOLDERS:
+    if path.count("/") > MOST_FOLDERS:
+        return f"is more than {MOST_FOLDERS} folders deep; remove these folders"
+    if len(path) > _MOST_PATH:
         return "is too long"
     if path.startswith(("/", "\\")) or re.match("[A-Za-z]:", path):
         return "is absolute"

@@ -22,6 +22,7 @@ from collections.abc import Sequence
 from pathlib import Path
 from typing import Any
 
+from labrpc.base.folder_walk import walk
 from labrpc.errors import HarnessError
 from labrpc.storage.files import replacing
 from tester.course.rules.course_file import load_course
@@ -145,8 +146,7 @@ def _score_finished_runs(out: Path, rules: Rules) -> None:
 def _copy(folder: Path, to: Path) -> None:
     """Copies files, folders and symbolic links unchanged. Skips .git and special files."""
     to.mkdir(parents=True)
-    for below, folders, files in os.walk(folder):
-        here = Path(below)
+    for here, folders, files in walk(folder):
         folders[:] = sorted(name for name in folders if name not in _NOT_COPIED)
         for name in [*folders, *sorted(files)]:
             path = here / name

@@ -8,7 +8,8 @@ The submissions may be inside a wrapper folder.
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterator, Mapping, Sequence
+import re
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from pathlib import Path
 
@@ -66,7 +67,8 @@ class ClassArchive:
         self._source = archive_source(path, is_class=True)
         self.folder = ""
         self.names: list[str] = []
-        members = [(plain_path(member.path), member) for member in checked(self._source.members())]
+        members = [(plain_path(member.path), member) for member in self._source.members()]
+        _check_top(member for _, member in members)
         for _ in range(_MOST_WRAPPERS):
             self._entries = _entries(members)
             if _is_class(self._entries, self.folder or path.stem, only_downloads=only_downloads):
@@ -105,6 +107,11 @@ class ClassArchive:
         """
         files = {member.path: path for path, member in self._entries[name].inside if member.kind is FileType.FILE}
         return {files[path]: content for path, content in self._source.read(files, MOST_ARCHIVE).items()}
+
+
+def _check_top(members: Iterable[Member]) -> None:
+    """Refuses an unsafe name at the top. The rest of a path is checked with its submission, and refuses only that."""
+    list(checked(Member(re.sub(r"(?s)(?<=[^/])/.*", "", member.path), member.kind) for member in members))
 
 
 def _entries(members: Sequence[tuple[str, Member]]) -> dict[str, _Entry]:

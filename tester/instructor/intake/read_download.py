@@ -281,7 +281,7 @@ def _entries(folder: Path) -> list[Path]:
 
 def _may_be_submitted(entry: Path) -> bool:
     """Whether an entry in a class's folder may be a submission, rather than a list of names or earlier grades."""
-    if is_passed_over([entry.name]) or (entry / GRADES).exists():
+    if is_passed_over([entry.name]) or os.path.exists(entry / GRADES):
         return False
     if entry.name.lower().endswith(_DOCUMENTS) and entry.is_file():
         return False

@@ -3,10 +3,10 @@
 from __future__ import annotations
 
 import hashlib
-import os
 from collections.abc import Iterator
 from pathlib import Path
 
+from labrpc.base.folder_walk import walk
 from tester.course.submission.folders_and_archives import MOST_ARCHIVE, Refused
 from tester.course.submission.graded_files import is_passed_over
 from tester.course.submission.submission_names import readable
@@ -53,9 +53,9 @@ def _files_on_disk(top: Path) -> Iterator[tuple[str, bytes]]:
     if top.is_symlink():
         return
     paths = [top]
-    for folder, folders, names in os.walk(top):
+    for folder, folders, names in walk(top):
         folders[:] = [name for name in folders if not is_passed_over([name])]
-        paths += (Path(folder, name) for name in names)
+        paths += (folder / name for name in names)
     for path in paths:
         if path.is_file() and not path.is_symlink():
             with path.open("rb") as file:

@@ -59,7 +59,7 @@ def test_a_path_that_no_honest_program_writes_is_refused(tmp_path, name):
         make_zip(tmp_path / "s.zip", {**GOOD, name: b""}),
         make_tar(tmp_path / "s.tar", {**GOOD, name: b""}),
     ):
-        assert any(word in reason(archive) for word in ("absolute", "leads out", "uses", "too long", "255"))
+        assert any(word in reason(archive) for word in ("absolute", "leads out", "uses", "deep", "too long", "255"))
 
 
 @pytest.mark.slow
@@ -248,7 +248,7 @@ def test_an_archive_beside_the_code_is_not_opened(tmp_path):
 def test_folders_without_end_are_refused(tmp_path):
     folder = make_folder(tmp_path / "s", GOOD)
     (folder / "raft" / ("d/" * 70)).mkdir(parents=True)
-    assert "too long" in reason(folder)
+    assert "more than 64 folders deep" in reason(folder)
 
 
 @pytest.mark.slow

@@ -3,7 +3,9 @@
 from __future__ import annotations
 
 import io
+import os
 import shutil
+import subprocess
 import tarfile
 import tracemalloc
 import zipfile
@@ -21,6 +23,7 @@ from tester.instructor.intake.read_download import doubtful, passed_over, take_a
 from tester.instructor.lists.archives import packed
 from tester.instructor.platforms.gradescope import submitters_in
 from tester.instructor.platforms.owner import Owner
+from tests.harness.skips import NotApplicable
 from tests.harness.tester.instructor.recorded import of_students
 from tests.harness.verdicts import golden, golden_error
 
@@ -347,3 +350,47 @@ def test_the_results_in_gradescopes_list_are_not_held_in_memory():
 def test_gradescopes_list_may_not_be_nested_without_end():
     with pytest.raises(folders_and_archives.Refused, match="more than 100 levels"):
         submitters_in(io.BytesIO(b"submission_1: {':results': " + b"[" * 100_000))
+
+
+@pytest.fixture
+def nest(tmp_path):
+    """Returns a function that creates 1,200 nested folders. `shutil.rmtree` could not remove them on Python 3.11."""
+    yield lambda folder: subprocess.run(["mkdir", "-p", f"{folder}/{'a/' * 1200}"], check=True)
+    subprocess.run(["rm", "-r", *tmp_path.iterdir()], check=True)
+
+
+def reasons_in(download: Path) -> list[str]:
+    """Returns why each submission is refused, or "" for one that is read."""
+    return [taken.result.reason if isinstance(taken.result, Refusal) else "" for taken in take_all([str(download)])]
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("metadata", [{}, {"submission_metadata.yml": METADATA}], ids=["plain", "Gradescope"])
+def test_deep_folders_refuse_only_their_submission(tmp_path, nest, metadata):
+    unpacked({**below("submission_11", work("zoe")), **below("submission_12", work("jane")), **metadata}, tmp_path)
+    nest(tmp_path / "submission_11" / "raft")
+
+    read, refused = sorted(set(reasons_in(tmp_path)))
+
+    assert (read, "more than 64 folders deep" in refused) == ("", True)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("path", ["raft/" + "a/" * 100 + "x.py", "raft\\log.py", "../x"], ids=["deep", "Windows", "up"])
+def test_a_bad_path_in_a_classs_archive_refuses_only_its_submission(tmp_path, path):
+    files = {**below("ann", work("ann")), **below("bob", {**work("bob"), path: b""})}
+    (tmp_path / "class.zip").write_bytes(zipped(files))
+
+    assert [bool(reason) for reason in reasons_in(tmp_path / "class.zip")] == [False, True]
+
+
+@pytest.mark.slow
+@pytest.mark.skipif(os.getuid() == 0, reason=NotApplicable("root may read every folder"))
+def test_a_folder_that_may_not_be_read_refuses_only_its_submission(tmp_path):
+    unpacked({**below("ann", work("ann")), **below("bob", work("bob"))}, tmp_path)
+    (tmp_path / "bob").chmod(0)
+
+    reasons = reasons_in(tmp_path)
+
+    (tmp_path / "bob").chmod(0o700)
+    assert reasons == ["", "bob/ cannot be read: Permission denied"]

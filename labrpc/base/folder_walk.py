@@ -1,0 +1,29 @@
+"""Lists a user's folders down to a fixed depth.
+
+On Python 3.11, `os.walk` and `Path.rglob` recurse, so the folders that a runaway script leaves would exhaust the stack.
+"""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Iterator
+from pathlib import Path
+
+__all__ = ["MOST_FOLDERS", "files_below", "walk"]
+
+MOST_FOLDERS = 64
+"""How deeply the folders of a submission may be nested."""
+
+
+def walk(top: Path) -> Iterator[tuple[Path, list[str], list[str]]]:
+    """Does what `os.walk` does, but ends just beyond `MOST_FOLDERS`, so that callers can still see an excess."""
+    for place, folders, files in os.walk(top):
+        yield Path(place), folders, files
+        if len(Path(place).relative_to(top).parts) > MOST_FOLDERS:
+            folders.clear()
+
+
+def files_below(top: Path, pattern: str) -> Iterator[Path]:
+    """Yields the files that `walk` finds and whose names match `pattern`, such as `*.py`."""
+    for place, _, files in walk(top):
+        yield from (place / name for name in files if Path(name).match(pattern))
