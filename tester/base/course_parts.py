@@ -23,10 +23,10 @@ from pathlib import Path
 from typing import Any
 
 from labrpc.errors import UsageError
-from raftlab.labs import MARKER, is_lab
+from raftlab.labs import MARKER, MOST_MARKER_MIB, is_lab
 from tester.base.course_table import CourseTable
 from tester.base.material import LABS, material_root
-from tester.base.stored_files import parse_toml, text_of
+from tester.base.stored_files import bytes_of, parse_toml, text_of
 from tester.parts import LAB_PACKAGES, LAB_PARTS, NAME, TABLE, Part, part_of, set_course_parts
 
 __all__ = [
@@ -188,9 +188,9 @@ def released_files(folder: Path) -> dict[str, str] | None:
     try:
         if not is_lab(folder):
             return None
-        marker = json.loads((folder / MARKER).read_bytes())
+        marker = json.loads(bytes_of(folder / MARKER, most_mib=MOST_MARKER_MIB))
         return dict(marker["files"])
-    except (OSError, ValueError, KeyError, TypeError):  # a checkout has no marker
+    except (OSError, ValueError, KeyError, TypeError, RecursionError):  # a checkout has no marker
         return None
 
 
@@ -268,7 +268,7 @@ def check_imports(files: Iterable[Path], packages: Iterable[str]) -> None:
 def read_course(path: Path) -> tuple[bytes, dict[str, Any]]:
     """Returns a course file's bytes and its parsed TOML. Raises `UsageError` if it cannot be read or parsed."""
     try:
-        content = path.read_bytes()
+        content = bytes_of(path, most_mib=1)
         text = re.sub("\r\n?", "\n", text_of(path, content))
         return content, parse_toml(text.replace("\N{NO-BREAK SPACE}", " "))  # common in text pasted from the web
     except OSError as error:

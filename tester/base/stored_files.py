@@ -16,7 +16,7 @@ import msgspec
 
 from labrpc.errors import UsageError
 
-__all__ = ["MARK", "decoded", "encoding_of", "load", "parse_toml", "text_of"]
+__all__ = ["MARK", "bytes_of", "decoded", "encoding_of", "load", "parse_toml", "text_of"]
 
 T = TypeVar("T")
 
@@ -26,6 +26,20 @@ _MARKED_ENCODINGS = ("utf-32-le", "utf-32-be", "utf-16-le", "utf-16-be")
 _MOST_KEY_PARTS = 100
 _KEY_PART = r"""[ \t]*+(?:[\w-]++|"(?:[^"\\\n]|\\.)*+"|'[^'\n]*+')[ \t]*+"""
 _LONG_DOTTED_KEY = re.compile(rf"(?:^[ \t\[]*+|[{{,])(?:{_KEY_PART}\.){{{_MOST_KEY_PARTS}}}", re.MULTILINE)
+
+
+def bytes_of(path: Path, *, most_mib: int) -> bytes:
+    """Returns the content of the file at `path`.
+
+    Raises:
+        UsageError: the file has more than `most_mib` MiB. The rest of it is not read.
+        OSError: the file cannot be read.
+    """
+    with path.open("rb") as file:
+        data = file.read((most_mib << 20) + 1)
+    if len(data) > most_mib << 20:
+        raise UsageError(f"{path} has more than {most_mib} MiB, which is the limit; check that it is the right file")
+    return data
 
 
 def encoding_of(data: bytes) -> str:
@@ -76,7 +90,7 @@ def load(path: Path, kind: type[T], *, remedy: str = "correct the file", **given
     """
     language = "TOML" if path.suffix == ".toml" else "JSON"
     try:
-        text = text_of(path, path.read_bytes())
+        text = text_of(path, bytes_of(path, most_mib=64))
         data = parse_toml(text) if language == "TOML" else json.loads(text)
     except OSError as error:
         raise UsageError(f"{path}: {error.strerror or error}") from None

@@ -20,7 +20,7 @@ from collections.abc import Sequence
 from pathlib import Path
 
 from labrpc.errors import UsageError
-from tester.base.stored_files import decoded, text_of
+from tester.base.stored_files import bytes_of, decoded, text_of
 from tester.course.commands import on_os_error
 
 __all__ = ["HiddenSeeds", "PublicSeeds", "Seeds", "read_secret", "read_seeds"]
@@ -134,4 +134,4 @@ def read_secret(path: Path) -> HiddenSeeds:
 
 def _read(path: Path, option: str) -> bytes:
     with on_os_error(f"{option} {path} cannot be read"):
-        return path.read_bytes()
+        return bytes_of(path, most_mib=4)

@@ -19,9 +19,10 @@ from dataclasses import dataclass, replace
 from pathlib import Path
 
 from labrpc.errors import UsageError
-from tester.base.stored_files import text_of
+from tester.base.stored_files import bytes_of, text_of
 from tester.course.commands import on_os_error
 from tester.course.submission.submission_names import alike
+from tester.instructor.lists.list_limits import MOST_MIB, check_size
 from tester.instructor.lists.safe_text import plain, unescaped
 from tester.instructor.lists.workbook import NOT_CALCULATED, is_workbook, read_workbook
 
@@ -33,7 +34,6 @@ SEPARATOR_LINE = re.compile(r"sep=(.)\r?\n", re.IGNORECASE)
 _Lines = Iterator[tuple[int, list[str]]]
 """Yields (line number, cells) for each line. The numbers start at 1."""
 
-_MOST_BYTES = 64 << 20
 _HEADER_LINES = 20
 """The header must be within this many lines of the top."""
 _SEPARATORS = (",", ";", "\t", "|")
@@ -159,21 +159,13 @@ def parse_table(path: Path, data: bytes, is_header: Callable[[Sequence[str]], bo
 def list_bytes(path: Path, option: str) -> bytes:
     """Returns the file's content. Raises `UsageError` if it cannot be read or is too large."""
     with on_os_error(f"{option} {path} cannot be read"):
-        data = _read_pipe(path, path.stat().st_ino) if path.is_fifo() else _read(path)
-    if len(data) > _MOST_BYTES:
-        raise UsageError(f"{option} {path} has more than {_MOST_BYTES >> 20} MiB, too large for a list of students")
-    return data
-
-
-def _read(path: Path) -> bytes:
-    with path.open("rb") as file:
-        return file.read(_MOST_BYTES + 1)
+        return _read_pipe(path, path.stat().st_ino) if path.is_fifo() else bytes_of(path, most_mib=MOST_MIB)
 
 
 @functools.cache
 def _read_pipe(path: Path, inode: int) -> bytes:
     """Remembers the content, because a pipe can be read only once, but a list is tried in several formats."""
-    return _read(path)
+    return bytes_of(path, most_mib=MOST_MIB)
 
 
 def _from_csv(text: str) -> Iterator[tuple[str, _Lines]]:
@@ -191,6 +183,7 @@ def _table(
         above: list[tuple[str, ...]] = []
         with contextlib.suppress(csv.Error):
             for _, line in itertools.islice(lines, _HEADER_LINES):
+                check_size(path, 1, len(line))
                 columns = tuple(" ".join(re.sub(r"[\W_]+", " ", alike(cell)).split()) for cell in line)
                 if is_header(columns):
                     rows = tuple(_rows(path, columns, lines))
@@ -203,12 +196,10 @@ def _table(
 
 
 def _rows(path: Path, columns: Sequence[str], lines: _Lines) -> Iterator[SheetRow]:
-    for number, line in lines:
-        if not any(line):
-            continue
+    filled_lines = ((number, line) for number, line in lines if "".join(line).strip())
+    for count, (number, line) in enumerate(filled_lines, 1):
+        check_size(path, count, len(columns))
         cells = [cell.strip() for cell in line]
-        if not any(cells):
-            continue
         where = f"{path}, line {number}"
         if any(cells[len(columns) :]):
             hint = "put quotes around any number or name that contains a comma"

@@ -20,6 +20,7 @@ from pathlib import Path
 from typing import Any
 
 from labrpc.errors import UsageError
+from tester.instructor.lists.list_limits import MOST_UNPACKED_MIB, check_size
 from tester.instructor.lists.number_formats import formatted
 
 __all__ = ["NOT_CALCULATED", "Sheet", "is_workbook", "read_workbook", "sheets_in_order"]
@@ -85,11 +86,15 @@ def read_workbook(path: Path, data: bytes) -> Sheet:
     merged: list[Any] = []
     try:
         with warnings.catch_warnings(action="ignore"):  # about features that openpyxl could not save again
+            _check_unpacked_size(path, data)
             book = openpyxl.load_workbook(io.BytesIO(data), read_only=True, keep_links=False)
             first, *rest = sheets_in_order(book)
             for row, column, text in _cells(first, merged):
                 rows.setdefault(row, {})[column] = text
+                check_size(path, len(rows), 1)
             others = tuple(sheet.title for sheet in rest if next(_cells(sheet, []), None))
+    except UsageError:
+        raise
     except Exception as error:  # openpyxl raises many kinds of error for a file that is not a workbook
         if _is_strict(data):
             raise UsageError(
@@ -100,8 +105,19 @@ def read_workbook(path: Path, data: bytes) -> Sheet:
     for area in merged:
         _repeat_in_rows(area, rows)
     columns = _columns_with_content(rows)
+    check_size(path, len(rows), len(columns))
     lines = {row: [rows[row].get(column, "") for column in columns] for row in sorted(rows)}
     return Sheet(lines, columns, others)
+
+
+def _check_unpacked_size(path: Path, data: bytes) -> None:
+    with zipfile.ZipFile(io.BytesIO(data)) as archive:
+        size = sum(member.file_size for member in archive.infolist())
+    if size > MOST_UNPACKED_MIB << 20:
+        raise UsageError(
+            f"{path} unpacks to more than {MOST_UNPACKED_MIB} MiB, which is the limit; save the sheet with the list "
+            "as CSV UTF-8"
+        )
 
 
 def _is_strict(data: bytes) -> bool:

@@ -7,6 +7,7 @@ import random
 import struct
 import zipfile
 import zlib
+from pathlib import Path
 
 import pytest
 
@@ -14,10 +15,15 @@ from labrpc.errors import UsageError
 from labrpc.wire import socket_messages
 from labrpc.wire.journal import Journal
 from tester.base.course_parts import read_course
+from tester.course.rules.seeds import read_secret
 from tester.course.submission import folders_and_archives
 from tester.course.submission.folders_and_archives import Refused, ZipSource, archive_source
 from tester.course.submission.limited_process import apart
+from tester.course.update.marker import marker_in
+from tester.instructor.lists import list_limits, workbook
+from tester.instructor.lists.spreadsheet import read_table
 from tester.instructor.lists.workbook import read_workbook
+from tester.instructor.platforms.canvas import read_submissions
 
 METHODS = pytest.mark.parametrize("method", [zipfile.ZIP_BZIP2, zipfile.ZIP_LZMA], ids=["bzip2", "LZMA"])
 CAP = 24 << 20
@@ -97,6 +103,70 @@ def test_a_course_file_beyond_all_reason_is_refused(tmp_path, text, reason):
 
     with pytest.raises(UsageError, match=f"course.toml is not TOML: .*{reason}"):
         capped(lambda: read_course(path))
+
+
+def read_list(path):
+    return read_table(path, "", lambda columns: "name" in columns, "name")
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("name", "read", "limit"),
+    [
+        ("course.toml", read_course, 1),
+        ("secret", read_secret, 4),
+        ("release.json", lambda path: marker_in(path.parent), 16),
+        ("late.csv", read_list, 64),
+    ],
+    ids=["course", "secret", "release", "list"],
+)
+def test_a_file_of_gigabytes_is_refused_without_being_read(tmp_path, name, read, limit):
+    with (tmp_path / name).open("wb") as file:
+        file.truncate(3 << 30)
+
+    with pytest.raises(UsageError, match=f"{name} has more than {limit} MiB"):
+        apart(lambda: read(tmp_path / name), memory=4 * CAP)
+
+
+def test_json_that_is_nested_without_end_is_no_marker_and_no_list(tmp_path):
+    (tmp_path / "release.json").write_text("[" * 100_000)
+
+    assert marker_in(tmp_path) is None
+    assert read_submissions(tmp_path / "release.json") is None
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("columns", "rows", "limit"),
+    [(1_000_000, 1, "16,384 columns"), (1, 100_001, "100,000 rows"), (10_000, 1001, "cells")],
+)
+def test_a_list_with_too_many_cells_is_refused(tmp_path, columns, rows, limit):
+    (tmp_path / "late.csv").write_text("name" + ",x" * (columns - 1) + "\nann" * rows)
+
+    with pytest.raises(UsageError, match=f"late.csv has more than .*{limit}"):
+        read_list(tmp_path / "late.csv")
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("module", "limit", "reason"),
+    [
+        (list_limits, "_MOST_ROWS", "0 rows"),
+        (list_limits, "_MOST_CELLS", "0 cells"),
+        (workbook, "MOST_UNPACKED_MIB", "0 MiB"),
+    ],
+    ids=["rows", "cells", "unpacked"],
+)
+def test_a_workbook_has_limits_too(monkeypatch, module, limit, reason):
+    import openpyxl
+
+    book, out = openpyxl.Workbook(), io.BytesIO()
+    book.active.append(["name"])
+    book.save(out)
+    monkeypatch.setattr(module, limit, 0)
+
+    with pytest.raises(UsageError, match=f"^teams.xlsx (has|unpacks to) more than {reason}"):
+        read_workbook(Path("teams.xlsx"), out.getvalue())
 
 
 def journal_with(tmp_path, tail):
