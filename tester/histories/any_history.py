@@ -7,7 +7,8 @@ bytes --gzip, UTF-16--> lines --+--> JSON --+--> history_file: operations
 
 from __future__ import annotations
 
-import codecs
+import collections
+import contextlib
 import gzip
 import io
 import itertools
@@ -17,17 +18,20 @@ from collections.abc import Iterator
 from typing import IO, Any, Final
 
 from labrpc.errors import UsageError
+from tester.base.stored_files import encoding_of
 from tester.histories.history_file import History, history_of, lines_of
 from tester.histories.jepsen import refuse_list_append
 from tester.histories.jepsen_events import JepsenEvent, edn_events, json_events, log_events
 from tester.histories.json_values import read_values
 
-__all__ = ["FORMATS", "read_any"]
+__all__ = ["FORMATS", "check_length", "read_any"]
 
 FORMATS: Final = ("auto", "jsonl", "edn")
 
 _JSON: Final = re.compile(r'\[?\s*\{\s*["}]')
 _EDN: Final = re.compile(r"[\[(]?[\s,]*([{;\])]|#[\w:])")
+_REMARK: Final = re.compile(r"```|~~~|#|//")
+"""The start of a code fence or of a comment, which JSON does not have."""
 _SNIFFED_LINES: Final = 3
 _MOST_GZIP_LAYERS: Final = 20
 """A download may compress a file a second time. Hundreds of layers would exhaust Python's stack."""
@@ -40,8 +44,20 @@ def read_any(file: IO[bytes], model_name: str | None = None, file_format: str = 
         UsageError: the file is in neither format.
         OSError: the file cannot be read.
     """
-    try:
+    with _refused_if_damaged():
         return _read(_text_lines(file), model_name, file_format)
+
+
+def check_length(file: IO[bytes]) -> None:
+    """Raises `UsageError` if `file` is too long for `read_any`. It parses nothing, so it finds that out much sooner."""
+    with _refused_if_damaged():
+        collections.deque(_text_lines(file), maxlen=0)
+
+
+@contextlib.contextmanager
+def _refused_if_damaged() -> Iterator[None]:
+    try:
+        yield
     except (EOFError, zlib.error, UnicodeError) as error:
         raise UsageError(f"it is damaged or truncated: {error}") from error
 
@@ -56,8 +72,10 @@ def _text_lines(file: Any, layers: int = 0) -> Iterator[str]:
         return _text_lines(gzip.GzipFile(fileobj=buffered, mode="rb"), layers + 1)
     if head.startswith(b"JEPSEN"):
         raise UsageError("it is Jepsen's binary store; check the history.edn or history.txt beside it")
-    if head.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE)):
-        return io.TextIOWrapper(buffered, "utf-16")
+    if (encoding := encoding_of(head)) != "utf-8":
+        text = io.TextIOWrapper(buffered, encoding)
+        text.read(1)  # the byte-order mark
+        return lines_of(text)
     return lines_of(buffered, strict=False)
 
 
@@ -76,6 +94,8 @@ def _read(lines: Iterator[str], model_name: str | None, file_format: str) -> His
     else:
         events = list((edn_events if _EDN.match(beginning) else log_events)(lines))
     if not any(event.type != "info" for event in events):
+        if _REMARK.match(beginning):
+            raise UsageError("it begins with a comment or a code fence; remove all text around the operations")
         raise UsageError("it contains no client's operation in the lab's format or in Jepsen's")
     refuse_list_append(events)
     return events

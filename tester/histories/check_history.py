@@ -20,7 +20,7 @@ from rich.text import Text
 from labrpc.base.output_paths import DASH_HELP, STDOUT, check_one_stdout, name_of, output_path, write_output
 from labrpc.errors import HarnessError, UsageError
 from labrpc.virtual.untrusted_child import harmless
-from tester.histories.any_history import FORMATS, read_any
+from tester.histories.any_history import FORMATS, check_length, read_any
 from tester.histories.history_file import History
 from tester.histories.jepsen import JepsenOptions
 from tester.histories.jepsen_events import JepsenEvent
@@ -140,6 +140,9 @@ def check_history(
 def _read(file: str, model_name: str | None, file_format: str, console: Console) -> History | list[JepsenEvent]:
     if file == "-":
         return read_any(sys.stdin.buffer, model_name, file_format)
+    if Path(file).is_file():  # a pipe can be read only once
+        with open(file, "rb") as source:
+            check_length(source)
     with open(file, "rb") as source:
         if not console.is_terminal:
             return read_any(source, model_name, file_format)

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import gzip
 import json
 import subprocess
 import sys
@@ -9,6 +10,7 @@ from pathlib import Path
 
 import pytest
 
+from tester.histories import history_file
 from tests.harness.pages import data_of
 from tests.harness.verdicts import golden
 
@@ -115,6 +117,17 @@ def test_no_verdict_in_time_ends_with_2_and_says_so(tester):
     assert out.startswith("UNKNOWN: no verdict within 0.05 s; give it longer with --timeout, or 0 for no limit\n")
 
 
+@pytest.mark.parametrize("limit", ["_MOST_LINES", "_MOST_BYTES"])
+@pytest.mark.parametrize("encoding", ["utf-8", "utf-16"])
+def test_a_file_beyond_the_limits_is_refused_before_it_is_parsed(tester, tmp_path, monkeypatch, limit, encoding):
+    monkeypatch.setattr(history_file, limit, 100)
+    (tmp_path / "long.gz").write_bytes(gzip.compress(("{malformed\n" * 101).encode(encoding)))
+
+    _, _, err = tester(tmp_path / "long.gz")
+
+    assert "it exceeds the limit" in err
+
+
 MISTAKES = {
     "no file": (["nowhere.jsonl"], b"", "cannot read nowhere.jsonl: No such file or directory"),
     "a folder": (["."], b"", "cannot read .: Is a directory"),
@@ -127,6 +140,8 @@ MISTAKES = {
     ),
     "a malformed log": (["-", "--model", "register"], b"0 :invoke", "stdin: line 1: it lacks an operation"),
     "a text of another kind": (["-", "--model", "kv"], b"hello", "stdin: it contains no client's operation"),
+    "a code fence": (["-"], b'```json\n{"process": 0}\n```', "stdin: it begins with a comment or a code fence"),
+    "a comment": (["-"], b"# run 3\n{:process 0}", "stdin: it begins with a comment or a code fence"),
     "a log without clients": (
         ["-", "--model", "kv"],
         b"INFO  jepsen.core - hello",
