@@ -60,12 +60,15 @@ def text_of(path: Path, data: bytes, *, save_as: str = "UTF-8") -> str:
     """Returns the text in `data`, which is the content of the user's file at `path`.
 
     Raises:
-        UsageError: `decoded` cannot read the file. The message advises the file type `save_as`.
+        UsageError: the file is not text that `decoded` can read. The message advises the file type `save_as`.
     """
     try:
-        return decoded(data)
+        text = decoded(data)
     except UnicodeDecodeError as error:
         raise UsageError(f"{path} is not UTF-8 (byte {error.start}); save it as {save_as}") from None
+    if "\0" in text:  # as in UTF-16 without a mark
+        raise UsageError(f"{path} is not text, because it has NUL characters; save it as {save_as}")
+    return text
 
 
 def parse_toml(text: str) -> dict[str, Any]:

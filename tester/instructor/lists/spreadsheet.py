@@ -173,7 +173,8 @@ def _from_csv(text: str) -> Iterator[tuple[str, _Lines]]:
     declared = SEPARATOR_LINE.match(text)
     body = text[declared.end() :] if declared else text
     for separator in [declared[1]] if declared else _SEPARATORS:
-        yield separator, enumerate(csv.reader(io.StringIO(body, newline=""), delimiter=separator), 1)
+        # Without `strict`, a quote that is never closed would silently take in all later lines.
+        yield separator, enumerate(csv.reader(io.StringIO(body, newline=""), delimiter=separator, strict=True), 1)
 
 
 def _table(
@@ -182,11 +183,11 @@ def _table(
     for separator, lines in parses:
         above: list[tuple[str, ...]] = []
         with contextlib.suppress(csv.Error):
-            for _, line in itertools.islice(lines, _HEADER_LINES):
+            for number, line in itertools.islice(lines, _HEADER_LINES):
                 check_size(path, 1, len(line))
                 columns = tuple(" ".join(re.sub(r"[\W_]+", " ", alike(cell)).split()) for cell in line)
                 if is_header(columns):
-                    rows = tuple(_rows(path, columns, lines))
+                    rows = tuple(_rows(path, columns, _filled_lines(path, lines, number)))
                     return Table(columns, rows, tuple(line), above=tuple(above), separator=separator)
                 if any(map(str.strip, line)):
                     above.append(tuple(line))
@@ -195,10 +196,23 @@ def _table(
     )
 
 
+def _filled_lines(path: Path, lines: _Lines, header_number: int) -> _Lines:
+    """Yields the `lines` below the header that are not empty. Raises `UsageError` at one that is not CSV."""
+    number = header_number
+    try:
+        for number, line in lines:
+            if "".join(line).strip():
+                yield number, line
+    except csv.Error as error:
+        raise UsageError(
+            f"{path}, line {number + 1}: the line is not CSV ({error}); a cell that begins with a quote must end "
+            "with one"
+        ) from None
+
+
 def _rows(path: Path, columns: Sequence[str], lines: _Lines) -> Iterator[SheetRow]:
-    filled_lines = ((number, line) for number, line in lines if "".join(line).strip())
-    for count, (number, line) in enumerate(filled_lines, 1):
-        check_size(path, count, len(columns))
+    for count, (number, line) in enumerate(lines, 1):
+        check_size(path, count, max(len(columns), len(line)))
         cells = [cell.strip() for cell in line]
         where = f"{path}, line {number}"
         if any(cells[len(columns) :]):

@@ -161,10 +161,21 @@ def test_what_is_ambiguous_stops_with_its_line_and_the_remedy(tmp_path, content,
 # ------------------------------------------------------------------ who is meant
 
 
-@pytest.mark.parametrize("encoding", ["cp1252", "mac_roman", "gb18030"])
-def test_a_list_in_a_code_page_is_refused_with_how_to_save_it(tmp_path, encoding):
+@pytest.mark.parametrize("encoding", ["cp1252", "mac_roman", "gb18030", "utf-16-le"])
+def test_a_list_in_another_encoding_is_refused_with_how_to_save_it(tmp_path, encoding):
     with pytest.raises(UsageError, match=r"late.csv is not UTF-8 \(byte \d+\); save it as CSV UTF-8"):
         late(tmp_path / "late.csv", PLAIN.encode(encoding))
+
+
+def test_a_list_in_utf_16_without_a_mark_or_accents_is_refused_too(tmp_path):
+    with pytest.raises(UsageError, match="NUL characters; save it as CSV UTF-8"):
+        late(tmp_path / "late.csv", "name,days_late\njdoe,1\n".encode("utf-16-le"))
+
+
+@pytest.mark.parametrize("last_comment", ["", '"flu"'])
+def test_a_quote_that_is_never_closed_does_not_hide_the_later_lines(tmp_path, last_comment):
+    with pytest.raises(UsageError, match="line 2: the line is not CSV"):
+        late(tmp_path / "late.csv", f'name,days_late,comment\njdoe,1,"ill\nasmith,2,{last_comment}\n')
 
 
 def test_a_name_that_meets_nobody_stops_the_grading(tmp_path):
