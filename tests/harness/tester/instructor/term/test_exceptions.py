@@ -160,8 +160,9 @@ def test_stored_exceptions_follow_a_student_who_is_renamed(tmp_path, course):
         "Name;Part;Extension\r\nZoë;2a;1,5\r\n;;\r\n".encode("utf-8-sig"),
         "team,part,extension\nZoë,2A,1.5 days\n".encode("utf-8-sig"),
         f"{HEAD}Zoë,2A,2026-11-02 08:00,,,\n".encode(),
+        f"{HEAD}Zoë,2A,1.5E+00,,,\n".encode(),
     ],
-    ids=["UTF-16", "German Excel", "a team", "a deadline after the end of summer time"],
+    ids=["UTF-16", "German Excel", "a team", "a deadline after the end of summer time", "an exponent"],
 )
 def test_the_list_is_read_as_people_save_it(tmp_path, course, content):
     found, said = exceptions(tmp_path, course, content, ["Zoë"])
