@@ -104,3 +104,13 @@ def test_a_grading_that_the_time_limit_ends_counts_as_stopped(tmp_path, monkeypa
 
     assert gradescope_run._run_with_timeout([], 1, tmp_path) == code
     assert sent == signals
+
+
+@pytest.mark.slow
+def test_deep_folders_do_not_make_the_autograder_fail(results_after, tmp_path):
+    subprocess.run(["mkdir", "-p", tmp_path / "submission" / ("a/" * 1200)], check=True)
+
+    results = results_after(STOPPED, [[PASSED], []])
+
+    subprocess.run(["rm", "-r", tmp_path / "submission"], check=True)  # too deep for `shutil.rmtree` on Python 3.11
+    assert results["score"] == 10
