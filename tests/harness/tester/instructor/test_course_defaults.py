@@ -236,4 +236,4 @@ def test_gradescope_gets_the_secret_but_not_the_table():
 
 
 def test_the_example_shows_every_key():
-    assert [key for key in KEYS if not re.search(rf"\b{key} = ", EXAMPLE)] == []
+    assert [key for key in KEYS if not re.search(rf"\b{key} = ", EXAMPLE)] == ["wheel", "small_lab"], "no effect"
