@@ -24,7 +24,7 @@ from labrpc.errors import UsageError
 from labrpc.hosts.code.project import modules_in
 from tester.base.course_parts import course_files
 from tester.base.material import LABS
-from tester.base.stored_files import decoded
+from tester.base.stored_files import text_of
 from tester.instructor.release.secret_tests import without_secret_tests
 from tester.instructor.release.solution_lines import SUBSTANTIAL, leaks
 from tester.parts import LAB_PACKAGES, PACKAGES, TABLE, course_folder
@@ -154,10 +154,7 @@ def without_solution(file: Path) -> tuple[str, list[str]]:
     Raises:
         UsageError: the marks are misspelt or not in pairs, or what is left is not Python.
     """
-    try:
-        lines = decoded(file.read_bytes()).splitlines()
-    except UnicodeDecodeError:
-        raise UsageError(f"{file} is not UTF-8; save it as UTF-8") from None
+    lines = text_of(file, file.read_bytes()).splitlines()
     text, hidden = _split_at_marks(file, lines)
     try:
         ast.parse(text)

@@ -5,13 +5,14 @@ from __future__ import annotations
 import functools
 import re
 from collections.abc import Iterable, Iterator
+from pathlib import Path
 from typing import Any
 
 from markdown_it import MarkdownIt
 from markdown_it.token import Token
 
 from labrpc.errors import UsageError
-from tester.base.stored_files import decoded
+from tester.base.stored_files import text_of
 
 __all__ = ["MARKUP", "myst_comments", "without_comments"]
 
@@ -54,10 +55,7 @@ def without_comments(path: str, content: bytes) -> bytes:
         return _COMMENT_IN_MARKUP.sub(rb"\g<code>", content)
     if not path.lower().endswith(_PAGES):
         return content
-    try:
-        text = re.sub("\r\n?", "\n", decoded(content))
-    except UnicodeDecodeError as error:
-        raise UsageError(f"{path} is not UTF-8 (byte {error.start}); save it as UTF-8") from None
+    text = re.sub("\r\n?", "\n", text_of(Path(path), content))
     return _visible_markdown(path, text).encode()
 
 
