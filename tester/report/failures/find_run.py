@@ -13,6 +13,7 @@ from __future__ import annotations
 
 import contextlib
 import json
+import shlex
 from collections.abc import Iterable
 from dataclasses import dataclass
 from datetime import datetime
@@ -30,7 +31,7 @@ from labrpc.errors import UsageError
 from labrpc.wire.journal import Journal
 from tester.base.terminal_excerpt import clipped
 from tester.base.text import some
-from tester.report.failures.changed_sources import note_on_changes
+from tester.report.failures.changed_sources import SourceFile, note_on_changes
 from tester.report.failures.folder import CAUSE, FOLDER, JOURNAL, RECORDING, Failure, failure_in, kept
 from tester.report.timeline.page_cause import NO_CAUSE, PageCause
 
@@ -68,7 +69,15 @@ class KeptRun:
         """Returns a note that lists the files under test that changed since the run, or "" if no change is known."""
         if self.failure is None:
             return ""
-        return note_on_changes(self.folder, self.failure.sources)
+        return note_on_changes(self.folder, self.failure.sources or self._recorded_sources(self.failure))
+
+    def _recorded_sources(self, failure: Failure) -> dict[str, SourceFile]:
+        """Rebuilds `Failure.sources` for a failure kept by version 0.2.0, from its recording and replay command."""
+        words = shlex.split(failure.replay)
+        solution = words[words.index("--solution") + 1] if "--solution" in words else ""
+        code = (self.folder / "../../.." / solution).resolve()
+        texts = (self.recording() or Recording()).sources.items()
+        return {name: SourceFile.of(code / name, text, self.folder) for name, text in texts if (code / name).is_file()}
 
     def warn_of_changes(self, console: Console) -> None:
         if note := self.changes():
