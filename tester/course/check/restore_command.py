@@ -39,8 +39,8 @@ def restore_command(
     your own files stay as they are.
 
     The released files come from the copy in your lab's folder .raftlab, or from
-    your lab's git history. If they are in neither place, go to a fresh copy of the
-    lab that your course handed out, and run the command there:
+    your lab's git history. If they are in neither place, go to a fresh copy of
+    the lab that your course handed out, and run the command there:
 
       python -m tester restore ../my-lab
 

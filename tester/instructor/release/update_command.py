@@ -10,7 +10,7 @@ from tester.course.rules.course_file import Course, load_course
 from tester.course.rules.run_counts import FULL_RUNS
 from tester.course.update import update_tree
 from tester.course.update.student_tree import last_marker
-from tester.course.update.update_tree import Update, UpdateRequest, newer_lab, update_from_lab
+from tester.course.update.update_tree import Update, UpdateRequest, check_course_stays, newer_lab, update_from_lab
 from tester.instructor.course_defaults import course_here
 from tester.instructor.course_secret import keep_private
 from tester.instructor.release.build_release import checked_release
@@ -29,6 +29,8 @@ def _update(out: Console, err: Console, request: UpdateRequest) -> int:
         return update_from_lab(out, err, request)
     course = _course_of(request)
     earlier = last_marker(request.folder)
+    if earlier is not None:
+        check_course_stays(request.folder.resolve(), earlier, has_course=course.path is not None)
     runs = SemesterRuns(FULL_RUNS if earlier is None else earlier.default_runs, request.folder)
     release = checked_release(HARNESS_ROOT, course, runs.default, earlier)
     update = Update(request, release)

@@ -34,6 +34,7 @@ from tests.harness.docs.documents import (
     of_kind,
     run,
 )
+from tests.harness.students_labs import students_lab
 
 MOST_NOT_RUN = 7
 
@@ -75,12 +76,7 @@ def student_tree(tmp_path_factory) -> Path:
 @pytest.fixture(scope="module")
 def skeleton(tmp_path_factory) -> Path:
     """What students are given."""
-    module = pytest.importorskip("tester.instructor.release.write_release", reason="there is no tester release here")
-    from rich.console import Console
-
-    out: Path = tmp_path_factory.mktemp("release") / "lab"
-    assert module.write_release(Console(quiet=True), out=out, force=False, git=False) == 0
-    return out
+    return students_lab(tmp_path_factory.mktemp("release") / "lab")
 
 
 @pytest.mark.slow

@@ -162,7 +162,7 @@ def test_the_students_site_has_exactly_their_pages(students_site):
 
 
 @pytest.mark.slow
-def test_no_page_leads_students_to_a_solution_or_to_a_page_that_they_lack():
+def test_no_page_leads_students_to_a_solution_or_needs_a_page_that_they_lack():
     manifest = load_manifest(ROOT)
     released = manifest.released()
     pages = {file: manifest.text(file) for file in released if file.endswith(".md")} | {
@@ -172,7 +172,8 @@ def test_no_page_leads_students_to_a_solution_or_to_a_page_that_they_lack():
 
     assert of_the_project.search(manifest.text("README.md"))
     assert [(file, found) for file, text in pages.items() for found in of_the_project.findall(text)] == []
-    assert [(file, link[0]) for file, text in pages.items() for link in dead_links(file, text, released)] == []
+    lacking = {Path(link["target"]).name for file, text in pages.items() for link in dead_links(file, text, released)}
+    assert lacking == {"journal.md", "porcupine.md", "sandbox.md"}, "in a lab, these links become plain words"
 
 
 @pytest.mark.weekly

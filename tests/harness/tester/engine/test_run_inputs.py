@@ -14,6 +14,7 @@ from pathlib import Path
 import pytest
 
 from labrpc.errors import UsageError
+from labrpc.virtual.recorded_inbox import this_python
 from tester.base.course_parts import VARIABLE, use_course
 from tester.course.rules.grading_options import suite_digest
 from tester.course.runs.grades_database import Store
@@ -142,7 +143,9 @@ def test_changed_data_is_collected_and_announced_once():
 def test_a_dask_worker_follows_the_tests_from_one_grading_to_the_next(monkeypatch, tmp_path):
     def do(suite: str) -> object:
         task = Task(Job("d", "2A", "test_more", 0, 1), {})
-        return dask_pool.do_task(task, limits=Limits(), suite=suite, allow_unsandboxed=True).result
+        return dask_pool.do_task(
+            task, limits=Limits(), suite=suite, python=this_python(), allow_unsandboxed=True
+        ).result
 
     workers, first = [], digest(with_data=False)
     monkeypatch.setattr(dask_pool, "_thread_local", type(dask_pool._thread_local)())

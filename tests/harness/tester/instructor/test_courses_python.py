@@ -23,13 +23,14 @@ from tests.harness.tester.instructor.echo_course import RULES, echo_course
 
 pytestmark = pytest.mark.slow
 
-GRADE = "grade", "class", "--parts", "7A", "--allow-unsandboxed"
+GRADE = "grade", "class", "--parts", "7A", "--submitted", "late.csv", "--allow-unsandboxed"
 CHECK = "check", "class/ann", "--course", "course.toml", "--parts", "7A", "-n", "1", "--hand-in", "hand-in.zip"
 
 
 @pytest.fixture(autouse=True)
 def course(tmp_path, monkeypatch) -> None:
     monkeypatch.chdir(echo_course(tmp_path))
+    Path("late.csv").write_text("name,days_late\n")
 
 
 @pytest.fixture

@@ -27,7 +27,7 @@ def advised(run_pytest, *arguments: str) -> list[str]:
     return re.findall(r"^    (\S.*)", result.stdout.str().partition("To finish")[2], re.MULTILINE)
 
 
-@pytest.mark.parametrize("page", ["README.md", "tester/instructor/release/student/README.md", "docs/handouts/0.md"])
+@pytest.mark.parametrize("page", ["README.md", "docs/handouts/0.md"])
 def test_each_page_begins_with_the_same_command(page):
     assert re.search(r"^\$ (pytest -m.*)", (ROOT / page).read_text(encoding="utf-8"), re.MULTILINE)[1] == FIRST_TEST
 

@@ -19,8 +19,7 @@ GRADED = (
     TEST,
     "tests/labs/test_2a_ours.py",
     "tests/labs/cases.txt",
-    "tester/cli.py",
-    "labrpc/__init__.py",
+    "tests/conftest.py",
     "course.toml",
 )
 OTHERS = ("tests/labs/test_2b_log.py", "raft/raft.py", "README.md")
@@ -55,7 +54,7 @@ def test_line_ends_and_unused_rules_do_not_count(lab):
 
 
 def test_formatting_and_a_moved_deadline_do_not_count(lab):
-    for name in (TEST, "tester/cli.py"):
+    for name in (TEST, "tests/conftest.py"):
         Path(name).write_text("released = (  # once\n    1\n)")
     RULES.write_text("released=1\n[part.2A]\ndue = 2030-10-01T23:59:00")
     assert edited_files(lab) == []

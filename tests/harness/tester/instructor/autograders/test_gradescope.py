@@ -26,6 +26,7 @@ from tester.course.rules.course_file import load_course
 from tester.course.rules.grading_options import graded_here
 from tester.instructor.autograders.gradescope_zip import AutograderSettings, autograder_zip
 from tester.instructor.platforms.gradescope import days_late
+from tester.instructor.release.skeleton_files import starter_code
 from tester.instructor.results.results_json import fault_json
 from tests.harness.conftest import ROOT
 from tests.harness.own_pytest import run_tester
@@ -174,6 +175,7 @@ def test_the_zip_holds_what_grades_and_no_solution(inputs: tuple[Path, Path]) ->
     assert not [name for name in modes if "__pycache__" in name or name.endswith(".pyc") or "mutants/" in name]
     assert [name for name, text in texts.items() if SECRET in text] == ["secret"]
     solution = {path.read_text() for package in ("raft", "kvraft") for path in (ROOT / package).rglob("*.py")}
+    solution -= {source.decode() for source in starter_code(ROOT).values()}  # students get kvraft/rpc.py as it is
     assert len(solution) > 8
     assert not [name for name, text in texts.items() if text in solution]
 

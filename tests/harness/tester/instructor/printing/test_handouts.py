@@ -101,12 +101,12 @@ def test_every_link_of_the_website_and_of_the_booklet_leads_somewhere(pages):
 
 @pytest.mark.slow
 @pytest.mark.parametrize("printed", [[], ["docs/handouts/0.md", "docs/handouts/2b.md"]], ids=["no PDF", "PDF"])
-def test_the_front_page_shows_eight_entries_and_links_to_each_file_once(pages, printed):
+def test_the_front_page_shows_six_entries_and_links_to_each_file_once(pages, printed):
     site = pages.site(printed)
     front = site.pop("index.html")
     folded = re.sub(r"</summary>.*?</details>", "", front)
 
-    assert folded.count("<li>") == 8
+    assert folded.count("<li>") == 6
     assert sorted(Links(front).targets) == sorted([*site, *(["0.pdf", "2b.pdf", "all.pdf"] if printed else [])])
 
 

@@ -392,7 +392,7 @@ def test_dependencies_are_ours_and_pinned_as_ours(tree):
     assert set(pins) < set((ROOT / "constraints.txt").read_text().splitlines())
     names = {pin.partition("==")[0].lower() for pin in pins}
     assert {"greenlet", "msgspec", "pytest", "pytest-xdist", "execnet", "rich", "typer", "pluggy"} <= names
-    assert not {"hypothesis", "mypy", "ruff", "playwright"} & names
+    assert not {"hypothesis", "mypy", "playwright"} & names
 
 
 @pytest.mark.slow

@@ -151,7 +151,8 @@ def test_a_semester_from_one_date(monkeypatch):
     update("11-11", "2A 2B 2C 2D 3A 3B 4A 4B", has_raft=True)
     student("cp given/raft/*.py raft/")
     assert "1 passed" in student("pytest -k test_snapshot_basic --seed 1")
-    untouched = instructor("grade lab --parts 2A -n 1 --allow-unsandboxed")
+    Path("late.csv").write_text("name,days_late\n")
+    untouched = instructor("grade lab --parts 2A --submitted late.csv -n 1 --allow-unsandboxed")
     assert re.search(r"lab\W+0\W", untouched), "a Raft in given/ earns no points"
 
 
