@@ -265,7 +265,7 @@ $ tester grade hand-ins --course course.toml --parts 7A --runs 2 --hidden-seed-f
 $ tester gradescope --course course.toml --parts 7A --runs 1 --hidden-seed-file secret
 each test runs once (set by --runs)
 …
-for a typical correct submission, these settings need a time limit of about …
+on Gradescope, set Autograder Points to 30, the time limit to 10 minutes, and the number of CPUs to 0.5
 autograder.zip: … MB; it contains your secret, so show it to nobody
 """
 """The further commands for a course's own part. The page only says that they are like those of its first example."""

@@ -158,6 +158,7 @@ print([each.result.digest for part in sys.argv[2:] for each in take_all([f"{sys.
 DIGESTS_OF_FOLDERS = """
 import sys
 from pathlib import Path
+import tester.cli  # in the full package, this supplies the starter code
 from tester.course.submission.read_submission import take_folder
 folders = [(part, Path(sys.argv[1], part, name)) for part in sys.argv[2:] for name in ("lab", "class/repository")]
 print([take_folder(folder, parts=[part]).digest for part, folder in folders])

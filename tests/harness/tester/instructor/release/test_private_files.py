@@ -204,13 +204,13 @@ def test_answers_and_solutions_are_recognised_in_any_wrapping(tmp_path):
 
 @pytest.mark.weekly
 def test_an_instructor_can_publish_answers_and_solutions(course):
-    files = {"docs/handouts/2a-answers.md": ANSWERS + b"\n````\n" + RAFT + b"````\n", "echo/consensus.py": RAFT}
+    files = {"docs/handouts/7a-answers.md": ANSWERS + b"\n````\n" + RAFT + b"````\n", "echo/consensus.py": RAFT}
     make_folder(Path(), files | {"course.toml": f"{RULES}instructor.publish = {[*files]}".encode()})
 
     for line in ("release", "handouts --no-pdf", "update lab --course course.toml"):
-        assert "2a-answers.md (listed under `publish`)" in succeed(line)
+        assert "7a-answers.md (listed under `publish`)" in succeed(line)
     assert Path("lab/echo/consensus.py").read_bytes() == RAFT
-    assert "Answers for part 2A" in Path("handouts/2a-answers.html").read_text(encoding="utf-8")
+    assert "Answers for part 2A" in Path("handouts/7a-answers.html").read_text(encoding="utf-8")
 
 
 def remarks_in(printed: str) -> dict[str, str]:
