@@ -33,6 +33,7 @@ import timelines  # noqa: E402
 from tester.instructor.release.front_files import filled  # noqa: E402
 from tester.instructor.release.page_checks import leaks_in_pages  # noqa: E402
 from tester.instructor.release.release_rules import load_manifest  # noqa: E402
+from tester.instructor.release.students_tree import without_dead_links  # noqa: E402
 
 # The trees of all pages live until the end. By default, searching them for garbage takes a sixth of the time.
 gc.set_threshold(200_000)
@@ -91,11 +92,15 @@ _GALLERY_PICTURE = re.compile(r"^!\[[^\]]*\]\((?P<name>[\w-]+)\.svg\)$", re.MULT
 _STORY = re.compile(r"<!-- story: (?P<name>[\w-]+)/report -->\n.*?<!-- end -->\n", re.DOTALL)
 
 
+@functools.cache
+def _released() -> list[str]:
+    return load_manifest(DOCS.parent).released()
+
+
 def on_config(app: Any, config: Any) -> None:
     """Leaves the pages that students do not receive out of their site, and arranges the sidebar."""
-    released = load_manifest(DOCS.parent).released()
     pages = {file.relative_to(DOCS).with_suffix("").as_posix() for file in DOCS.rglob("*.md")}
-    students_pages = {page for page in pages if f"docs/{page}.md" in released}
+    students_pages = {page for page in pages if f"docs/{page}.md" in _released()}
     if app.tags.has("students"):
         left_out = pages - {"index", *students_pages}
         config.exclude_patterns += [f"{page}.md" for page in sorted(left_out)]
@@ -109,6 +114,8 @@ def on_source(app: Any, docname: str, source: list[str]) -> None:
     frame = functools.partial(_frame, Path(app.outdir) / "timelines")
     if app.tags.has("students") and docname == "index":
         text = filled(load_manifest(DOCS.parent), "README.md").replace("](docs/", "](") + "\n<!-- print -->\n"
+    elif app.tags.has("students"):
+        text = without_dead_links(f"docs/{docname}.md", text, _released())
     if docname == "gallery/README":
         pages = "\n".join(re.findall(r"^\| \d+ \| \[[^\]]+\]\(([\w-]+)\.md\)", text, re.MULTILINE))
         text += f"\n```{{toctree}}\n:hidden:\n\n{pages}\n```\n"

@@ -31,8 +31,6 @@ _BELOW = {
     "service/index": "service/clients service/operations service/metrics service/scenarios service/design",
     "about/quality": "about/speed about/other-labs crosswalk about/architecture changelog reference/*",
 }
-"""A page that students receive is listed here if it is mainly for other readers. A site that lacks the section of
-those readers has the page in the students' menu."""
 
 
 class Branch(NamedTuple):
@@ -50,9 +48,8 @@ def branches(pages: Collection[str], students_pages: Collection[str]) -> dict[st
             below = [name for pattern in patterns.split() for name in sorted(pages) if fnmatchcase(name, pattern)]
             branch_by_page[page] = Branch(below)
 
-    placed = {name for branch in branch_by_page.values() for name in branch.below}
     entries = []
-    for entry in students_menu({*students_pages} - placed):
+    for entry in students_menu(students_pages):
         # Sphinx needs a file for each page, so the group "The parts" has menu/the-parts.rst.
         page = entry.page or "menu/" + re.sub(r"\W+", "-", entry.title.lower())
         branch_by_page[page] = Branch(entry.below, entry.title)

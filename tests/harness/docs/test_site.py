@@ -106,7 +106,7 @@ def test_the_sidebar_has_one_section_for_each_reader(site):
 
 @pytest.mark.weekly
 @pytest.mark.parametrize("fixture", ["site", "students_site"])
-def test_the_sidebar_has_eight_entries_for_students_and_each_page_once(request, fixture):
+def test_the_sidebar_has_six_entries_for_students_and_each_page_once(request, fixture):
     out = request.getfixturevalue(fixture)
     front = (out / "index.html").read_text(encoding="utf-8")
     rows = re.findall(r'<li class="toctree-l(\d)[^>]*><a [^>]*href="([^"]+)"', front)
@@ -115,7 +115,7 @@ def test_the_sidebar_has_eight_entries_for_students_and_each_page_once(request, 
     unlisted = re.compile(r"(index|genindex|search|py-modindex)\.html|(timelines|print|_static)/.*")
 
     assert rows[0] == ("1", "guides/student.html")
-    assert sections[0].count("2") == 8
+    assert sections[0].count("2") == 6
     assert sorted(address for _, address in rows) == sorted(page for page in pages if not unlisted.fullmatch(page))
     assert "../handouts/2d.html" in Links(article_of(out / "menu" / "raft.html")).targets
 
