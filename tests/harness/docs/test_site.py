@@ -117,7 +117,7 @@ def test_the_sidebar_has_six_entries_for_students_and_each_page_once(request, fi
     assert rows[0] == ("1", "guides/student.html")
     assert sections[0].count("2") == 6
     assert sorted(address for _, address in rows) == sorted(page for page in pages if not unlisted.fullmatch(page))
-    assert "../handouts/2d.html" in Links(article_of(out / "menu" / "raft.html")).targets
+    assert "../handouts/2d.html" in Links(article_of(out / "menu" / "the-parts.html")).targets
 
 
 def article_of(page: Path) -> str:
