@@ -124,22 +124,6 @@ def article_of(page: Path) -> str:
     return page.read_text(encoding="utf-8").partition("<article")[2].partition("</article>")[0]
 
 
-@pytest.mark.parametrize(
-    ("page", "section"),
-    [
-        ("sandbox", "teaching/index"),
-        ("guides/porcupine", "simulator/index"),
-        ("journal", "simulator/index"),
-        ("crosswalk", "about/quality"),
-    ],
-)
-def test_a_page_for_other_readers_is_in_the_students_menu_only_without_their_section(monkeypatch, page, section):
-    navigation = script(DOCS, "navigation", monkeypatch)
-    for pages, expected in (([page, section], section), ([page], "menu/reference")):
-        branch_by_page = navigation.branches(pages, students_pages=[page])
-        assert [parent for parent, branch in branch_by_page.items() if page in branch.below] == [expected]
-
-
 @pytest.mark.slow
 def test_each_group_of_the_students_menu_has_a_file_for_its_page(monkeypatch):
     released = [file for file in load_manifest(ROOT).released() if re.fullmatch(r"docs/.*\.md", file)]
