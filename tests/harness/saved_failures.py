@@ -30,8 +30,10 @@ import psutil
 
 from labrpc.analysis.recording.compared_hosts import Observations
 from labrpc.analysis.recording.host import Recorder
+from labrpc.analysis.recording.plain_values import PlainValues
 from labrpc.analysis.recording.raft_samples import RaftSampler
-from labrpc.analysis.recording.saved_states import Restart, SavedStates
+from labrpc.analysis.recording.saved_states import SavedStates
+from labrpc.analysis.recording.state_copies import StateCopier
 from labrpc.base.verdict import Verdict
 from labrpc.errors import CodeFault
 from labrpc.simulation.coordinator import Coordinator
@@ -70,7 +72,7 @@ _SAVED_ATTRIBUTES: dict[type, tuple[str, ...]] = {
     Coordinator: ("clock", "journal", "output", "warnings", "waived", "waived_texts", "breaches", "diagnosed"),
     VirtualClock: ("now",),
     Recorder: ("recording", "trails", "loaded", "protobuf_fields", "raised", "observations"),
-    Observations: ("samplers", "restarted_copies", "rafts", "machines", "dumps", "copier", "_final_waits"),
+    Observations: ("samplers", "restarted_copies", "rafts", "machines", "dumps", "copier", "final_waits"),
     RaftSampler: ("host", "samples", "anchors", "has_given_up", "role_by_constant"),
     SavedStates: ("restarts", "probes"),
 }
@@ -243,7 +245,8 @@ def _was_stopped_by_the_machine(made: Attempt) -> bool:
 def _packed(failure: SavedFailure | None) -> bytes:
     recorder = failure.second.recorder if failure else None
     if recorder is not None:
-        _copy_saved_fields(recorder.observations)
+        recorder.observations.copy_saved_fields()
+        recorder.observations.copier = StateCopier(PlainValues(set()))  # the old one has objects of the servers
     file = io.BytesIO()
     _Pickler(file).dump(failure)
     return zlib.compress(file.getvalue(), level=1)
@@ -260,26 +263,3 @@ class _Pickler(pickle.Pickler):
             if isinstance(value, kind):
                 return object.__new__, (type(value),), {name: getattr(value, name) for name in names}
         return NotImplemented
-
-
-def _copy_saved_fields(seen: Observations) -> None:
-    """A save's fields are objects of the code under test, which a report copies on demand. This copies them now."""
-    copy = seen.copier.copy
-
-    def with_copies(restart: Restart) -> Restart:
-        # A report also reads the numbers directly.
-        fields = {name: v if type(v) is int else _Copy(copy(v)) for name, v in restart.saved.fields.items()}
-        return restart._replace(saved=restart.saved._replace(fields=fields))
-
-    seen.rafts.restarts = [with_copies(restart) for restart in seen.rafts.restarts]
-    seen.rafts.probes = {host: with_copies(probe) for host, probe in seen.rafts.probes.items()}
-    seen.copier = _FinishedCopier()
-
-
-class _Copy(NamedTuple):
-    value: object
-
-
-class _FinishedCopier:
-    def copy(self, field: int | _Copy) -> object:
-        return field.value if isinstance(field, _Copy) else field

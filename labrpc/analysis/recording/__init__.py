@@ -10,6 +10,7 @@ compared_hosts.py  records the states that reports compare, with saved_states.py
 raft_samples.py    samples each Raft's fields, from which reports read its role, term and log
 grpc_origins.py    follows messages through gRPC, as socket_origins.py follows bytes through TCP
 state_copies.py    copies the fields for those comparisons
+child_recorder.py  records in a child process, which runs child.py and returns its recording through transfer.py
 
 Recording takes no virtual time, so the run stays the same. Runs that do not record have none of these calls.
 """

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from typing import TypeGuard
+
 from labrpc.analysis.recording.recording import Origin
 from labrpc.analysis.recording.trail import Received
 from labrpc.wire.codec import decode_record
@@ -9,9 +11,13 @@ from labrpc.wire.frames import GRPC_SEGMENT
 from labrpc.wire.grpc_frames import FrameKey, frame_in
 from labrpc.wire.journal import Sent
 
-__all__ = ["GrpcArrivals", "GrpcOrigins"]
+__all__ = ["GrpcArrivals", "GrpcOrigins", "is_socket_data"]
 
 _MOST_ARRIVALS = 1024
+
+
+def is_socket_data(event: object) -> TypeGuard[Sent]:
+    return type(event) is Sent and event.method == "Socket.data"
 
 
 class GrpcOrigins(dict[FrameKey, Origin]):
@@ -19,7 +25,7 @@ class GrpcOrigins(dict[FrameKey, Origin]):
 
     def of_event(self, event: object) -> Origin | None:
         """Returns the origin of the frame that `event` sends, even if TCP has delayed it or is retransmitting it."""
-        if not (self and type(event) is Sent and event.method == "Socket.data"):
+        if not (self and is_socket_data(event)):
             return None
         _, mark, data = decode_record(event.payload)
         frame = frame_in(data) if mark == GRPC_SEGMENT else None

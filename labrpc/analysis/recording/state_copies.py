@@ -9,7 +9,7 @@ from typing import Any
 
 from labrpc.analysis.recording.plain_values import MAPPING, OBJECT, PLAIN, SEQUENCE, SET, TOOL, PlainValues
 
-__all__ = ["Instance", "State", "StateCopier", "is_a"]
+__all__ = ["NOT_COMPARED", "Instance", "State", "StateCopier", "is_a"]
 
 State = dict[str, Any]
 """Field values by field name, such as `Raft.current_term`; see `Fields`."""
@@ -48,7 +48,7 @@ class _NotCompared:
         return "…"
 
 
-_NOT_COMPARED = _NotCompared()
+NOT_COMPARED = _NotCompared()
 
 
 def is_a(value: object, *names: str) -> bool:
@@ -96,15 +96,18 @@ class StateCopier:
         return {name: self.copy(value) for name, value in self.fields(root).items()}
 
     def copy(self, value: Any) -> Any:
-        """Returns a deep copy of `value` that consists of scalars, tuples, dicts, frozensets and `Instance`s."""
+        """Returns a deep copy of `value` that consists of scalars, tuples, dicts, frozensets and `Instance`s.
+
+        A copy of such a copy equals it.
+        """
         cls = type(value)
-        if cls in _EXACT:
+        if cls in _EXACT or cls is Instance:
             return value
         if cls is dict and not value:
             self.work += 1
             return {}
         if id(value) in self._open or len(self._open) > _DEEPEST:
-            return _NOT_COMPARED
+            return NOT_COMPARED
         work, kind = self.work, self.values.kind(value)
         self._open.add(id(value))
         try:
@@ -138,7 +141,7 @@ class StateCopier:
         if issubclass(type(value), enum.Enum):
             is_scalar = issubclass(type(value), int | str) and type(value._value_) in _EXACT
             return value._value_ if is_scalar else Instance(str(value._name_))
-        return _NOT_COMPARED
+        return NOT_COMPARED
 
     def _copies(self, values: Any) -> list[Any]:
         known = self._constants.get

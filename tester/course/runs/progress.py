@@ -60,8 +60,9 @@ class GradingProgress:
         passed: PassedRuns | None = None,
         *,
         is_own_code: bool = False,
+        explains: bool = True,
     ) -> None:
-        """Runs `jobs`, and adds their outcomes to `passed`. For `is_own_code`, see `do_jobs`."""
+        """Runs `jobs`, and adds their outcomes to `passed`. For the keyword arguments, see `do_jobs`."""
 
         def ended(outcome: Outcome) -> None:
             if passed is not None:
@@ -78,6 +79,7 @@ class GradingProgress:
                 rules=rules.tests,
                 on_needless=self.needless,
                 is_own_code=is_own_code,
+                explains=explains,
             )
 
     def outcome(self, outcome: Outcome) -> None:

@@ -20,10 +20,11 @@ from tester.course.runs.lost_points import loss_lines
 from tester.course.runs.scores import HOW_TO_FINISH, SubmissionScore, TestScore, shown
 from tester.course.submission.submission import Refusal
 from tester.instructor.lists.safe_text import plain, plain_lines
-from tester.instructor.results.similar_failures import SimilarFailures, kinds, kinds_of
+from tester.instructor.results.recorded_runs import recorded_like
+from tester.instructor.results.similar_failures import MOST_KINDS, SimilarFailures, kinds, kinds_of
 
 __all__ = [
-    "MOST_KINDS",
+    "MOST_QUOTED",
     "as_bytes",
     "days_sentence",
     "exception_sentences",
@@ -38,11 +39,9 @@ __all__ = [
     "why_no_points",
 ]
 
-MOST_KINDS = 3
-"""At most this many kinds of failure are described for one test. Each kind is shown with one example run."""
 
-_MOST_REPORT = 12_000
-"""A failing run's report is cut off after this many bytes in results.json."""
+MOST_QUOTED = 48_000
+"""Where a failing run's report is quoted, it is cut off after this many bytes."""
 
 _COMMON = {
     "output_format": "text",
@@ -72,14 +71,15 @@ def submission_json(score: SubmissionScore, reports: Mapping[Job, bytes] = Mappi
     """Returns the content of results.json for a submission. A test whose points are pending has no score.
 
     Args:
-        reports: maps each failing run to its report.txt. For each test, only the first failing run's report is used.
+        reports: maps each failing run to its report.txt. Each test quotes one of them, a recorded one if possible.
     """
+    visible = score.without(_NOT_YET_SEEN).tests
     return {
         "score": float(score.total),
         **_COMMON,
         "output": "\n".join(_summary_lines(score)),
         "tests": [
-            _test_json(test, f"{number}.{place}", reports)
+            _test_json(test, f"{number}.{place}", reports, visible)
             for number, part in enumerate(score.parts, 1)
             for place, test in enumerate(sorted(part.tests, key=_is_hidden_at_first), 1)
         ],
@@ -257,7 +257,9 @@ def _is_passed(test: TestScore) -> bool:
     return bool(test.passed) and not test.failed  # a test that is worth nothing has full points even if it fails
 
 
-def _test_json(test: TestScore, number: str, reports: Mapping[Job, bytes]) -> dict[str, Any]:
+def _test_json(
+    test: TestScore, number: str, reports: Mapping[Job, bytes], visible: Sequence[TestScore]
+) -> dict[str, Any]:
     rule = test.rule
     data: dict[str, Any] = {}
     if test.points is not None:
@@ -271,7 +273,7 @@ def _test_json(test: TestScore, number: str, reports: Mapping[Job, bytes]) -> di
         "name": f"{rule.part} {rule.test}",
         "name_format": "text",
         "number": number,
-        "output": "\n".join(_output(test, reports)),
+        "output": "\n".join(_output(test, reports, visible)),
         "output_format": "text",
         "tags": tags,
         "visibility": rule.visibility,
@@ -287,7 +289,7 @@ def _test_json(test: TestScore, number: str, reports: Mapping[Job, bytes]) -> di
     }
 
 
-def _output(test: TestScore, reports: Mapping[Job, bytes]) -> Iterator[str]:
+def _output(test: TestScore, reports: Mapping[Job, bytes], visible: Sequence[TestScore]) -> Iterator[str]:
     yield test.sentence
     if test.failed:
         yield f"it {test.rule.condition}"
@@ -301,11 +303,14 @@ def _output(test: TestScore, reports: Mapping[Job, bytes]) -> Iterator[str]:
             yield plain(cost)
         command = kind.failures[0].replay_command()
         yield NO_REPLAY if test.rule.is_secret else f"replay: {command}"
+        recorded = recorded_like(kind.failures[0], visible)
+        if recorded is not None and recorded.job.test != test.rule.test:
+            yield f"the report of {recorded.job.test} shows your code for this kind of failure"
     if len(found) > MOST_KINDS:
         yield f"\nand {more_kinds(found[MOST_KINDS:])}"
-    job = next((failure.job for failure in test.failed if failure.job in reports), None)
-    if job is not None:
-        text, whole = plain_lines(reports[job], _MOST_REPORT)
+    if with_reports := [failure for failure in test.failed if failure.job in reports]:
+        job = max(with_reports, key=lambda failure: failure.is_recorded).job
+        text, whole = plain_lines(reports[job], MOST_QUOTED)
         yield f"\nreport of seed {job.seed}:\n\n{text.rstrip()}"
         if not whole:
             yield "…"

@@ -11,7 +11,10 @@ from tester.engine.risks import risk_of
 from tester.instructor.lists.safe_text import plain
 from tester.report.failures.failure_kinds import alike
 
-__all__ = ["NO_VERDICT", "SimilarFailures", "failing_alike", "kinds", "kinds_of", "verdict_of"]
+__all__ = ["MOST_KINDS", "NO_VERDICT", "SimilarFailures", "failing_alike", "kinds", "kinds_of", "verdict_of"]
+
+MOST_KINDS = 3
+"""At most this many kinds of failure are described for one test. Each kind is shown with one example run."""
 
 NO_VERDICT = "the run failed without a verdict"
 

@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping, Sequence
+import functools
+from collections.abc import Callable, Iterator, Mapping, Sequence
 
 from tester.base.pages.markup import Markup, join, tag
 from tester.course.runs.artefacts import NO_REPLAY
@@ -12,8 +13,9 @@ from tester.course.runs.scores import PartScore, SubmissionScore, TestScore, sho
 from tester.course.submission.submission import Refusal
 from tester.instructor.lists.safe_text import plain, plain_lines
 from tester.instructor.results.html_elements import Column, anchor, badge, code, link, passes, points, render, table
+from tester.instructor.results.recorded_runs import recorded_like
 from tester.instructor.results.results_json import (
-    MOST_KINDS,
+    MOST_QUOTED,
     exception_sentences,
     grade_sentences,
     more_kinds,
@@ -21,14 +23,14 @@ from tester.instructor.results.results_json import (
     points_sentence,
     why_no_points,
 )
-from tester.instructor.results.similar_failures import SimilarFailures, failing_alike, kinds_of, verdict_of
+from tester.instructor.results.similar_failures import MOST_KINDS, SimilarFailures, failing_alike, kinds_of, verdict_of
 from tester.instructor.results.svg_charts import bar
 from tester.parts import PARTS
 
 __all__ = ["failure_folder", "refusal_page", "student_page", "verdict_badge"]
 
-_MOST_REPORT = 48_000
-"""A failing run's report is cut off after this many bytes on the page. The whole report is in a file of its own."""
+
+_Describe = Callable[[TestScore, SimilarFailures], Markup]
 
 _LABELS = {"timeline.html": "timeline of the run", "report.txt": "report", "history.html": "clients' history"}
 
@@ -38,7 +40,8 @@ _HOW_TO_READ = (
     "estimate is. In a bar, the mark is the share of runs that passed, and the thin line is the interval. The table "
     "shows no interval after a single run, or if a test's remaining runs were skipped because they could not change "
     "its points.",
-    "A replay command repeats a run exactly. Run the command in a lab folder that contains the submitted code. "
+    "The first report of each kind of failure shows the lines of your code that led to it. A replay command repeats "
+    "any run exactly, and shows those lines too. Run the command in a lab folder that contains the submitted code. "
     "`tester replay --help` explains how to stop the run at a given time, or to debug a server with pdb.",
 )
 
@@ -70,8 +73,10 @@ def student_page(
         body += [tag("h2", f"{part.part}: {PARTS.get(part.part, '')}"), _tests_table(part)]
     if failing:
         body.append(tag("h2", "What failed", id="failed"))
-        for alike in failing_alike(failing):
-            body += _failing_test(alike[0], artefacts) if len(alike) == 1 else _failing_alike(alike, artefacts)
+        groups = failing_alike(failing)
+        describe = functools.partial(_kind, artefacts=artefacts, shown_tests=[first for first, *_ in groups])
+        for alike in groups:
+            body += _failing_test(alike[0], describe) if len(alike) == 1 else _failing_alike(alike, describe)
     body += _warnings(seen)
     body.append(tag("footer", *(tag("p", text) for text in _HOW_TO_READ)))
     return render(f"{name}: results", [tag("main", *body)])
@@ -185,29 +190,35 @@ def _tests_table(part: PartScore) -> Markup:
     return table(caption, columns, rows, stacked=True)
 
 
-def _failing_test(test: TestScore, artefacts: Mapping[Job, Mapping[str, bytes]]) -> Iterator[Markup]:
+def _failing_test(test: TestScore, describe: _Describe) -> Iterator[Markup]:
     yield tag("h3", f"{test.rule.part} ", code(test.rule.test), id=anchor(test))
     yield tag("p", test.sentence)
     if test.account:
         yield tag("p", test.account)
     found = kinds_of(test)
     for kind in found[:MOST_KINDS]:
-        yield _kind(test, kind, artefacts)
+        yield describe(test, kind)
     if len(found) > MOST_KINDS:
         rest = [failure for kind in found[MOST_KINDS:] for failure in kind.failures]
         seeds = ", ".join(str(failure.job.seed) for failure in rest[:10])
         yield tag("p", f"And {more_kinds(found[MOST_KINDS:])}, with seeds {seeds}.", class_="soft")
 
 
-def _failing_alike(tests: Sequence[TestScore], artefacts: Mapping[Job, Mapping[str, bytes]]) -> Iterator[Markup]:
+def _failing_alike(tests: Sequence[TestScore], describe: _Describe) -> Iterator[Markup]:
     """Yields one shared section for tests that always break the same rule."""
     yield tag("h3", f"{len(tests)} tests break the same rule in every run")
     names = [tag("span", f"{test.rule.part} ", code(test.rule.test), id=anchor(test)) for test in tests]
     yield tag("p", join(names, ", "))
-    yield _kind(tests[0], kinds_of(tests[0])[0], artefacts)
+    yield describe(tests[0], kinds_of(tests[0])[0])
 
 
-def _kind(test: TestScore, kind: SimilarFailures, artefacts: Mapping[Job, Mapping[str, bytes]]) -> Markup:
+def _kind(
+    test: TestScore,
+    kind: SimilarFailures,
+    *,
+    artefacts: Mapping[Job, Mapping[str, bytes]],
+    shown_tests: Sequence[TestScore],
+) -> Markup:
     kept = [failure for failure in kind.failures if artefacts.get(failure.job)]
     example = kept[0] if kept else kind.failures[0]
     command = tag("code", example.replay_command(), class_="command", tabindex=0)
@@ -217,6 +228,9 @@ def _kind(test: TestScore, kind: SimilarFailures, artefacts: Mapping[Job, Mappin
         tag("p", kind.runs if len(kind.failures) == 1 else f"{kind.runs} that break the same rule", class_="soft"),
         tag("p", NO_REPLAY, class_="soft") if test.rule.is_secret else command,
     ]
+    if not example.is_recorded and (recorded := recorded_like(example, shown_tests)):
+        report = link(f"The report of {recorded.job.test}", "failures", failure_folder(recorded.job), "report.txt")
+        pieces.append(tag("p", report, " shows your code for this kind of failure."))
     for place, failure in enumerate(kept):
         files = artefacts[failure.job]
         pieces.append(_links(failure, files, several=len(kept) > 1))
@@ -233,7 +247,7 @@ def _links(failure: Outcome, files: Mapping[str, bytes], *, several: bool) -> Ma
 
 
 def _report(failure: Outcome, content: bytes) -> Markup:
-    text, whole = plain_lines(content, _MOST_REPORT)
+    text, whole = plain_lines(content, MOST_QUOTED)
     rest = [] if whole else [tag("p", "This report is truncated. The full text is in report.txt.", class_="soft")]
     summary = tag("summary", f"Report of seed {failure.job.seed}")
     return tag("details", summary, tag("pre", text, tabindex=0), *rest, open=True)

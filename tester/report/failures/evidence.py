@@ -24,7 +24,7 @@ from tester.judge.trace.journal_reader import read
 from tester.judge.trace.run_elements import RunTrace
 from tester.report.failures.shortened_journal import shortened
 
-__all__ = ["Evidence"]
+__all__ = ["MOST_EVENTS", "Evidence"]
 
 MOST_EVENTS = 250_000
 

@@ -39,13 +39,11 @@ from tester.engine.result import storable
 from tester.histories.history_file import save_history
 from tester.judge.old_verdicts import read_old_verdict
 from tester.parts import PACKAGES
-from tester.porcupine import visualize
-from tester.porcupine.contradiction import contradiction_of_the_culprit
 from tester.report.failures.changed_sources import SourceFile
 from tester.report.failures.evidence import Evidence
 from tester.report.failures.failure_kinds import length_of
 from tester.report.failures.report import Report
-from tester.report.failures.report_page import page_cause, report_page
+from tester.report.failures.report_page import page_cause, pages_of
 
 __all__ = [
     "CAUSE",
@@ -176,20 +174,13 @@ def write_run(folder: Path, evidence: Evidence, report: Report, title: str | Non
         evidence.journal.write(file)
     if report.history is not None and isinstance(cluster, WithClerks):
         save_history(folder / "history.jsonl", cluster.clerks.model_name, cluster.clerks.checked_history)
-    if report.history is not None:
-        with report.omissions.guard("history.html"):
-            contradiction = contradiction_of_the_culprit(*report.history)
-            visualize(*report.history, folder / "history.html", time_unit="ns", contradiction=contradiction)
     _keep_files(folder / "files", cluster.coordinator.written_files())
-    files = {}
+    files = pages_of(report, title)
     with report.omissions.guard("timeline.html"):
         if report.recording is not None:
             files[RECORDING] = msgspec.msgpack.encode(report.recording)
         if report.verdict is not None:  # msgspec's encoder refuses lone surrogates, which the code's values may have
             files[CAUSE] = json.dumps(msgspec.to_builtins(page_cause(report))).encode()
-        files["timeline.html"] = report_page(
-            report, title, has_history_page=(folder / "history.html").exists()
-        ).encode()
     for name, content in files.items():
         (folder / name).write_bytes(content)
 

@@ -5,11 +5,13 @@ from __future__ import annotations
 from msgspec.structs import replace
 
 from tester.engine.risks import earlier_sentence
+from tester.porcupine.contradiction import contradiction_of_the_culprit
+from tester.porcupine.visualize import visualize_html
 from tester.report.failures.report import Report
 from tester.report.timeline.html_page import page_html
 from tester.report.timeline.page_cause import PageCause
 
-__all__ = ["page_cause", "report_page"]
+__all__ = ["page_cause", "pages_of", "report_page"]
 
 
 def page_cause(report: Report) -> PageCause:
@@ -18,6 +20,18 @@ def page_cause(report: Report) -> PageCause:
     clues = [*(remark.text for remark in report.obstacles), *cause.clues]
     best_remark = next(((remark.title, remark.text) for remark in report.remarks), None)
     return replace(cause, clues=clues, best_remark=best_remark)
+
+
+def pages_of(report: Report, title: str | None = None) -> dict[str, bytes]:
+    """Returns timeline.html and, if clerks did anything, history.html. A page that cannot be made is an omission."""
+    pages = {}
+    if report.history is not None:
+        with report.omissions.guard("history.html"):
+            contradiction = contradiction_of_the_culprit(*report.history)
+            pages["history.html"] = visualize_html(*report.history, time_unit="ns", contradiction=contradiction)
+    with report.omissions.guard("timeline.html"):
+        pages["timeline.html"] = report_page(report, title, has_history_page="history.html" in pages)
+    return {name: page.encode("utf-8", "replace") for name, page in pages.items()}
 
 
 def report_page(report: Report, title: str | None = None, *, has_history_page: bool = False) -> str:

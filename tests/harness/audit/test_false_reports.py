@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-from unittest.mock import ANY
-
 import pytest
 
 from labrpc.analysis.recording.host import Recorder
@@ -66,7 +64,7 @@ def take_the_empty_control_for_a_restart(monkeypatch):
 
     def listen_to_any_copy(recorder, coordinator):
         listen_to(recorder, coordinator)
-        recorder.observations.durable_contents = lambda host: ANY
+        recorder.observations.is_durable = lambda host, contents: True
 
     monkeypatch.setattr(Recorder, "listen_to", listen_to_any_copy)
 
