@@ -26,6 +26,7 @@ from raftlab.labs import INSTALLED
 from raftlab.leftovers import leftovers_in
 from raftlab.plain_imports import import_lab_plainly
 from raftlab.settings import HAS_OWN_SERVERS_ONLY, add_settings
+from raftlab.skip_handed_in import SkipHandedIn
 from raftlab.used_fixtures import UsedFixtures, files_of_tests, has_other_tests
 from raftlab.variables import watch_variables
 
@@ -33,6 +34,7 @@ __all__ = ["OPTIONS", "PART", "pytest_addhooks", "pytest_load_initial_conftests"
 
 OPTIONS = frozenset(
     {
+        "--allow-unsandboxed",
         "--check-determinism",
         "--clock",
         "--gil-switch-interval",
@@ -60,8 +62,9 @@ PART = re.compile(r"\b[0-9][A-Z]\b", re.IGNORECASE)
 """Matches the name of a part, such as 2A, in an expression for `-m`."""
 
 
-def pytest_addhooks() -> None:
+def pytest_addhooks(pluginmanager: pytest.PytestPluginManager) -> None:
     """Warns of leftovers. pytest calls this before it captures output, and before it imports any conftest file."""
+    SkipHandedIn.register(pluginmanager)
     for folder in leftovers_in(INSTALLED):
         warning = f"{folder} is left over from an earlier installation, and may hide your own {folder.name}; delete it"
         print(f"raftlab: {warning}", file=sys.stderr)

@@ -23,6 +23,7 @@ from pathlib import Path
 from typing import Any
 
 from labrpc.errors import UsageError
+from raftlab.handed_in import COURSE_FILE, as_toml, is_handed_in
 from raftlab.labs import MARKER, MOST_MARKER_MIB, is_lab
 from tester.base.course_table import CourseTable
 from tester.base.material import LABS, material_root
@@ -47,7 +48,7 @@ __all__ = [
     "use_nearest_course",
 ]
 
-FILE = "course.toml"
+FILE = COURSE_FILE
 """The name of a course's file, both in the course's folder and in a student's lab."""
 
 KEYS = ("title", "packages")
@@ -106,11 +107,13 @@ def use_course(path: Path | None) -> None:
     """Reads the course file at `path`, and activates it. If `path` is None, no course is active afterwards.
 
     Raises:
-        UsageError: the file cannot be read, a declaration is wrong, or a declared part has no tests.
+        UsageError: the file was handed in or cannot be read, a declaration is wrong, or a declared part has no tests.
     """
     if path is None:
         activate(Declarations())
         return
+    if is_handed_in(path):
+        raise UsageError(f"{path} was handed in, and may name tests that would run with your permissions; use your own")
     content, data = read_course(path)
     activate(declarations_in(data, path, content))
 
@@ -147,7 +150,7 @@ def use_nearest_course(places: Iterable[Path]) -> None:
         folders += [place, *place.parents]
     folders.append(material_root())
     files = (folder / FILE for folder in folders if (folder / FILE).is_file() and (folder / LABS).is_dir())
-    use_course(next(files, None))
+    use_course(next((file for file in files if not is_handed_in(file)), None))
 
 
 def course_files(below: str) -> dict[str, Path]:
@@ -269,8 +272,7 @@ def read_course(path: Path) -> tuple[bytes, dict[str, Any]]:
     """Returns a course file's bytes and its parsed TOML. Raises `UsageError` if it cannot be read or parsed."""
     try:
         content = bytes_of(path, most_mib=1)
-        text = re.sub("\r\n?", "\n", text_of(path, content))
-        return content, parse_toml(text.replace("\N{NO-BREAK SPACE}", " "))  # common in text pasted from the web
+        return content, parse_toml(as_toml(text_of(path, content)))
     except OSError as error:
         raise UsageError(f"{path} cannot be read: {error.strerror or error}") from None
     except ValueError as error:

@@ -7,6 +7,7 @@ from pathlib import Path
 
 from labrpc.base.folder_walk import files_below
 from labrpc.errors import UsageError
+from raftlab.handed_in import is_handed_in
 from tester.base.course_parts import use_nearest_course
 
 __all__ = ["file_name_of", "find_test", "has_own_servers", "own_test_files"]
@@ -52,4 +53,4 @@ def has_own_servers(file: Path) -> bool:
 def own_test_files() -> list[Path]:
     """Returns the test files in the current folder and below tests/ that use the `own_cluster` fixture."""
     files = sorted((*Path().glob("test_*.py"), *files_below(Path("tests"), "test_*.py")))
-    return [file for file in files if file.is_file() and has_own_servers(file)]
+    return [file for file in files if file.is_file() and has_own_servers(file) and not is_handed_in(file)]

@@ -11,6 +11,7 @@ from pathlib import Path
 from typing import Any
 
 from labrpc.base.child_processes import start_python
+from raftlab.handed_in import is_handed_in
 from raftlab.labs import is_lab
 from raftlab.scratch_files import clashing_files
 
@@ -27,7 +28,8 @@ def start_pytest(
     """Starts pytest as a child of this process. The `options` are those of `subprocess.Popen`."""
     own = {key: value for key, value in env.items() if not key.startswith(("PYTEST_ADDOPTS", "PYTEST_XDIST"))}
     folder = Path(options.get("cwd") or Path.cwd())
-    sees_folder = not (is_lab(folder) and clashing_files(folder))  # the plugin adds a lab's folder itself
+    hides_library = is_lab(folder) and clashing_files(folder)  # the plugin adds a lab's folder itself
+    sees_folder = not (hides_library or is_handed_in(folder))
     return start_python("pytest", "-p", "no:cacheprovider", *arguments, sees_folder=sees_folder, env=own, **options)
 
 

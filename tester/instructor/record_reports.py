@@ -42,7 +42,7 @@ def record(err: Console, store: Store, runs: Sequence[Outcome], pool: Pool) -> N
 def _store(store: Store, graded: Outcome, result: Result | Lost) -> None:
     if isinstance(result, Lost) or result.fault:
         reason = "could not be completed"
-    elif (result.journal_hash, result.verdict) != (graded.journal_hash, graded.verdict):
+    elif result.journal_hash != graded.journal_hash or result.verdict is None:
         reason = "differed from the first one"
     else:  # if this report has no code, it says why
         store.add_recording(graded.job, result.artefacts, is_recorded=result.is_recorded)

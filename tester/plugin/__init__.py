@@ -16,6 +16,7 @@ The hooks are in `session`, `fixtures` and `running`. `tester replay` also loads
 
 import pytest
 
+from raftlab.skip_handed_in import SkipHandedIn
 from tester.plugin import fixtures, running, session
 from tester.plugin.conclusion import LabWarning
 from tester.plugin.fixtures import MAKE_RUN, run_of
@@ -27,3 +28,4 @@ def pytest_addhooks(pluginmanager: pytest.PytestPluginManager) -> None:
     """Registers the modules that have hooks. pytest calls this as soon as it has loaded the package."""
     for module in (session, fixtures, running):
         pluginmanager.register(module)
+    SkipHandedIn.register(pluginmanager)

@@ -6,34 +6,21 @@ same seed gives the same run everywhere, so students can repeat a graded run wit
 
 from __future__ import annotations
 
-import functools
 import platform
-import sys
 from pathlib import Path
 
 from labrpc.base.systems import CAN_FORK
 from labrpc.hosts.fork_server import shared_fork_server
 from tester.base.course_parts import active_course
-from tester.clusters.run import Options, protections
+from tester.clusters.run import Options
 from tester.engine import code_fingerprint as fingerprint
 from tester.engine.graded import GradedTest, graded_tests
+from tester.engine.sandboxed import why_not_sandboxed
 
 __all__ = ["ENTRIES", "graded_here", "options", "sandbox", "suite_digest", "suite_here", "why_not_sandboxed"]
 
 ENTRIES = ("tester.course.runs.worker", "tester.course.runs.run_jobs")
 """The entry modules of a graded run: `worker` makes the run, and `run_jobs` turns its result into an outcome."""
-
-
-@functools.cache
-def why_not_sandboxed() -> str:
-    """Returns the protections that this machine cannot provide, with the reasons, or "" if the sandbox is complete."""
-    if not CAN_FORK:
-        return "Windows has no sandbox, so servers run as threads; use WSL to get the sandbox"
-    if sys.platform != "linux":
-        return "only Linux has a sandbox"
-    missing = {name: reason for name, reason in protections().items() if reason}
-    # Without the filter of system calls there is no sandbox at all, and the other reasons add nothing.
-    return missing.get("system calls") or "; ".join(f"{name}: {reason}" for name, reason in missing.items())
 
 
 def sandbox() -> str:

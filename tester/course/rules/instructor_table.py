@@ -14,6 +14,7 @@ from pathlib import Path
 from typing import Any
 
 from labrpc.errors import UsageError
+from raftlab.handed_in import RESULTS, SUBMISSIONS
 from tester.base.course_table import INSTRUCTOR, CourseTable
 from tester.parts import PARTS
 
@@ -27,9 +28,9 @@ _PATHS = (
 _DEFAULT_PATHS = {
     "lab": "lab",
     "handouts": "handouts",
-    "results": "grades",
+    "results": RESULTS,
     "hidden_seed_file": "secret",
-    "submissions": f"{_PART}/submissions",
+    "submissions": SUBMISSIONS,
     "submitted": f"{_PART}/late.csv",
     "gradebook": f"{_PART}/gradebook.csv",
     "upload": f"{_PART}/upload.csv",

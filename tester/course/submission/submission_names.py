@@ -6,12 +6,14 @@ import functools
 import hashlib
 import re
 import unicodedata
-from collections.abc import Collection
+from collections.abc import Collection, Mapping
+from pathlib import Path
 
+from labrpc.errors import HarnessError
 from labrpc.hosts.code.outline import may_be_a_helper
 from tester.parts import PACKAGES
 
-__all__ = ["PACKAGES", "alike", "folder_list", "is_name", "readable", "safe_name"]
+__all__ = ["PACKAGES", "alike", "folder_list", "is_name", "readable", "safe_name", "write_files"]
 
 _MOST_DEPTH = 8
 _MOST_NAME = 100
@@ -61,3 +63,13 @@ def safe_name(name: str) -> str:
         return safe
     mark = hashlib.sha256(name.encode()).hexdigest()[:6]
     return f"{safe or 'submission'}-{mark}"
+
+
+def write_files(folder: Path, files: Mapping[str, bytes]) -> None:
+    """Creates `folder` with the `files` of a submission. Raises `HarnessError` if one of their names is invalid."""
+    folder.mkdir(parents=True)
+    for name, content in files.items():
+        if not is_name(name):
+            raise HarnessError(f"{name!r} is not a valid name for a submitted file")
+        (folder / name).parent.mkdir(parents=True, exist_ok=True)
+        (folder / name).write_bytes(content)

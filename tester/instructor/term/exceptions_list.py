@@ -11,7 +11,6 @@ from __future__ import annotations
 
 import functools
 import re
-from collections import defaultdict
 from collections.abc import Collection, Sequence
 from decimal import Decimal
 from pathlib import Path
@@ -20,16 +19,13 @@ from labrpc.errors import UsageError
 from tester.course.rules.course_rules import Rules
 from tester.course.runs.allowances import Allowance
 from tester.course.runs.scores import shown
-from tester.course.submission.submission_names import alike
-from tester.instructor.intake.identity import Identity, owner_of, team_spelling
 from tester.instructor.intake.late_list import EXTENSION, extension_in
-from tester.instructor.intake.students_in_list import TEAM, WHO, identity_in, name_in
+from tester.instructor.intake.students_in_list import TEAM, WHO, name_in
 from tester.instructor.lists.safe_text import plain
 from tester.instructor.lists.spreadsheet import SheetRow, Table, read_table
 from tester.instructor.term.facts import Exceptions, Facts
-from tester.instructor.term.matching import Matcher, near
-from tester.instructor.term.old_teams import names_of_copies
-from tester.instructor.term.roster import Roster, Team
+from tester.instructor.term.matching import near
+from tester.instructor.term.names_in_part import NamesInPart
 from tester.parts import PARTS
 
 __all__ = ["apply_exceptions", "exceptions_beside", "extensions_in", "read_exceptions"]
@@ -107,7 +103,7 @@ def _read(path: Path, table: Table, rules: Rules, facts: Facts) -> tuple[Excepti
     """Returns the exceptions, the warnings, and (part, warning) for each line that applies to nobody."""
     table.check_once(path, _COLUMNS)
     notes = table.ignored(path, _COLUMNS.__contains__)
-    names_in = functools.cache(lambda part: _Names(facts, part))
+    names_in = functools.cache(lambda part: NamesInPart(facts, part))
     counted, titles, teams_in = facts.counted(), facts.roster.titles(), functools.cache(facts.roster.teams_in)
     found: Exceptions = {}
     unapplied = []
@@ -161,71 +157,6 @@ def _parts_in(row: SheetRow, rules: Rules) -> list[str]:
             f"{row.where}: the part is {plain(row.first(_PART))!r}, expected one or more of {', '.join(PARTS)}"
         )
     return list(dict.fromkeys(parts))
-
-
-class _Names:
-    """An index of all names by which a row may refer to a student or a team in one part."""
-
-    def __init__(self, facts: Facts, part: str) -> None:
-        self._matcher = Matcher(facts, [part])
-        self._keys: dict[tuple[str, str], list[str]] = defaultdict(list)
-        """Maps (kind of name, text) to roster keys."""
-        self._files = {
-            key: works[part].handed_in for key, works in facts.work.items() if part in works and works[part].handed_in
-        }
-        for team in facts.roster.teams.get(part, ()):
-            self._add_team(team, facts.roster)
-        for key, file in self._files.items():
-            self._add_file(key, file)
-        for key, authors in names_of_copies(facts, part).items():
-            for author in authors:
-                self._keys["copy", team_spelling(author, is_canvas=True)].append(key)
-        self._add_rows_of_teams(facts)
-
-    def _add_team(self, team: Team, roster: Roster) -> None:
-        file = next((self._files[key] for key in (team.author, *team.members) if key in self._files), "")
-        names = [("team", team_spelling(team.name))]
-        if owner_of(file).system == "Canvas":
-            names.append(("Canvas's team", team_spelling(team.name, is_canvas=True)))
-        if team.author:
-            names += [("team's work", file), ("team's work", roster.students[team.author].name)]
-        has_own_row = bool(team.author) and not team.is_shared
-        for name in names:
-            self._keys.setdefault(name, [team.author] if has_own_row else team.members)
-
-    def _add_file(self, key: str, file: str) -> None:
-        owner = alike(owner_of(file).student)
-        self._keys["file", file].append(key)
-        self._keys["owner", owner].append(key)
-        if owner_of(file).system == "Moodle":
-            # Older Moodles have a folder for each member of a team: `Team Red-Bo Li`.
-            for dash in re.finditer("-", owner):
-                self._keys["before a dash", owner[: dash.start()]].append(key)
-                self._keys["after a dash", owner[dash.end() :]].append(key)
-
-    def _add_rows_of_teams(self, facts: Facts) -> None:
-        """Adds the teams that have a row of their own in the results, even if they have no work in this part."""
-        for key, student in facts.roster.students.items():
-            if student.is_team and key in facts.shown:
-                self._keys["row", alike(student.name)].append(key)
-
-    def meant_by(self, row: SheetRow) -> list[str]:
-        """Returns the roster keys of the students that `row` refers to, or [] if the name is unknown.
-
-        A row may name a team, or a team's file. The result is then the keys of the members, or the team's own key if
-        the team is graded like one student.
-        """
-        keys, name, identity = self._keys, name_in(row), identity_in(row)
-        team = keys["team", team_spelling(name)] or keys["Canvas's team", team_spelling(name, is_canvas=True)]
-        if holders := ([] if identity.marks else team or keys["team's work", name]) or keys["file", name]:
-            return holders
-        [student] = self._matcher.find([identity if identity.name else Identity(name, row.where, (name,))])
-        if student is not None:
-            return [student.key]
-        alone = keys["owner", alike(name)] or keys["after a dash", alike(name)]
-        copies = keys["copy", team_spelling(name, is_canvas=True)]
-        copies = copies if len({self._files[key] for key in copies}) == 1 else []
-        return keys["before a dash", alike(name)] or copies or (alone if len(alone) == 1 else keys["row", alike(name)])
 
 
 def _with_line(before: Allowance, row: SheetRow, part: str, rules: Rules, stored: Allowance) -> Allowance:

@@ -11,9 +11,10 @@ import typer
 from labrpc.errors import UsageError
 from tester.clusters.run import Options, parse_seed
 from tester.engine.nearest_code import nearest_code
+from tester.engine.sandboxed import confined
 from tester.tools.dialogues.report import report
 from tester.tools.dialogues.search import Search
-from tester.tools.shrink.command import Solution
+from tester.tools.shrink.command import AllowUnsandboxed, Solution
 
 __all__ = ["RAFT_PARTS", "RUNS", "dialogues", "register"]
 
@@ -49,6 +50,7 @@ def dialogues(
     shrink: Annotated[
         bool, typer.Option(help="Reduce a failing dialogue to the few messages that cause the failure.")
     ] = True,
+    allow_unsandboxed: AllowUnsandboxed = False,
 ) -> None:
     """Test one Raft server by playing the part of its peers.
 
@@ -68,7 +70,8 @@ def dialogues(
     if runs < 1:
         raise UsageError(f"--runs {runs} is not a number of dialogues; give 1 or more")
     first = secrets.randbits(32) if seed is None else parse_seed(seed)
-    search = Search(Options(solution=solution or nearest_code(Path(), ())), part.upper())
+    options = Options(solution=solution or nearest_code(Path(), ()))
+    search = Search(confined(options, allow_unsandboxed=allow_unsandboxed, unable="`tester dialogues`"), part.upper())
     finding = search.find(first, runs)
     typer.echo(report(search, finding, shrinks=shrink))
     raise typer.Exit(1 if finding or search.advice else 0 if search.exchanges else 2)

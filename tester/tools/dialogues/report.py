@@ -52,6 +52,7 @@ def _explained(search: Search, finding: Finding, shrinks: bool) -> str:
     script, rule, solution = finding.script, RULES[finding.verdict.rule], search.options.solution
     replay = ["tester", "dialogues", search.part, "--seed", str(finding.seed), "--runs", "1"]
     replay += ["--solution", str(relative(solution))] if solution and str(relative(solution)) != "." else []
+    replay += ["--allow-unsandboxed"] if search.options.allow_unsandboxed else []
     replay += [] if shrinks else ["--no-shrink"]
     setting = f"server {script.me} of {script.size}"
     if script.longest_save_ms:

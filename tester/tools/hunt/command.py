@@ -21,9 +21,10 @@ from tester.engine.find_test import find_test, own_test_files
 from tester.engine.graded import graded_parts, graded_tests
 from tester.engine.nearest_code import nearest_code
 from tester.engine.pytest_command import run_pytest
+from tester.engine.sandboxed import confined
 from tester.parts import NAME, PACKAGES, PARTS, packages_of
 from tester.tools.dialogues.command import RAFT_PARTS
-from tester.tools.shrink.command import Solution
+from tester.tools.shrink.command import AllowUnsandboxed, Solution
 from tester.tools.shrink.delta_debugging import parse_budget
 
 __all__ = ["HuntRequest", "hunt", "register"]
@@ -97,6 +98,7 @@ def hunt(
             "(200runs)."
         ),
     ] = "60s",
+    allow_unsandboxed: AllowUnsandboxed = False,
 ) -> None:
     """Try many random seeds to find a run that fails.
 
@@ -124,6 +126,7 @@ def hunt(
     parse_budget(budget)
     options = Options(solution=solution)
     use_nearest_course([Path()])
+    options = confined(options, allow_unsandboxed=allow_unsandboxed, unable="`tester hunt`")
     tests = [test for name in where for test in _tests_named(name)] if where else _all_tests(options)
     console = Console()
     request = HuntRequest(seconds, processes, skips_unwritten=not where, most_faults=exhaustive, watches=watch)
@@ -139,6 +142,8 @@ def hunt(
         arguments += ["--seed", str(parse_seed(seed))]
     if solution is not None:
         arguments += ["--solution", str(solution)]
+    if options.allow_unsandboxed:
+        arguments.append("--allow-unsandboxed")
     code = run_pytest(arguments)
     if code == 3:
         raise HarnessError(

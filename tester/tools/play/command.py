@@ -11,15 +11,17 @@ from typing import Annotated
 import typer
 
 from labrpc.errors import UsageError
+from raftlab.handed_in import is_handed_in
 from tester.clusters.run import Options, Run, parse_seed
 from tester.engine.find_test import find_test
 from tester.engine.nearest_code import nearest_code
 from tester.engine.pytest_command import run_pytest
+from tester.engine.sandboxed import confined, refusal
 from tester.report.failures.commands import KeptSeed
 from tester.report.failures.find_run import find_run
 from tester.tools.play.server import PlayServer, open_scene
 from tester.tools.play.session import Session, new_cluster
-from tester.tools.shrink.command import Solution
+from tester.tools.shrink.command import AllowUnsandboxed, Solution
 
 __all__ = ["register", "serve"]
 
@@ -83,6 +85,7 @@ def play(
         ),
     ] = 0,
     browser: Annotated[bool, typer.Option(help="Open the page in your browser.")] = True,
+    allow_unsandboxed: AllowUnsandboxed = False,
 ) -> None:
     """Control a simulated cluster by hand, in a browser.
 
@@ -105,13 +108,14 @@ def play(
             raise UsageError(
                 "a saved failing run already defines its cluster; leave out --scene, --store and --snapshots"
             )
-        raise typer.Exit(_play_failure(failure, seed, at, solution, port, browser))
+        raise typer.Exit(_play_failure(failure, seed, at, solution, port, browser, allow_unsandboxed=allow_unsandboxed))
     if at is not None:
         raise UsageError(
             "--at works only with a saved failing run; name the test that failed, as in: tester play "
             "test_many_elections --at 0.85"
         )
-    run = Run(parse_seed(seed or "1"), Options(solution=solution or nearest_code(Path(), ())))
+    options = Options(solution=solution or nearest_code(Path(), ()))
+    run = Run(parse_seed(seed or "1"), confined(options, allow_unsandboxed=allow_unsandboxed, unable="`tester play`"))
     title = f"{size} servers of {'the store' if store else 'Raft'}"
     session = Session(run, new_cluster(title, run.seed, size, store=store, snapshots=snapshots))
     if scene is not None:
@@ -139,13 +143,22 @@ def serve(session: Session, *, port: int, browser: bool) -> None:
 
 
 def _play_failure(
-    name: str, seed: str | None, at: float | None, solution: Path | None, port: int, browser: bool
+    name: str,
+    seed: str | None,
+    at: float | None,
+    solution: Path | None,
+    port: int,
+    browser: bool,
+    *,
+    allow_unsandboxed: bool,
 ) -> int:
     """Opens a kept failure in the player, and returns the exit code.
 
     The failed test may need fixtures, so it runs under pytest, with the plugin `tester.plugin.play`.
     """
     found = find_run(name if seed is None else f"{name}-seed-{parse_seed(seed)}", Path())
+    if is_handed_in(found.folder) and not allow_unsandboxed:  # it decides pytest's arguments
+        raise refusal(found.folder, "`tester play` does not work in the sandbox")
     failure = found.failure
     if note := found.changes():
         print(f"note: {note}. The replay uses your current code, so it may differ from the saved run", flush=True)
@@ -164,7 +177,9 @@ def _play_failure(
             "fails there"
         )
     at = max(0, failure.virtual_seconds - _BEFORE_THE_VERDICT_S) if at is None else at
-    arguments = [word for word in arguments if word != "--check-determinism"]
+    arguments = [word for word in arguments if word not in ("--check-determinism", "--allow-unsandboxed")]
+    if allow_unsandboxed:
+        arguments.append("--allow-unsandboxed")
     arguments += ["--servers", "threads"]
     if solution is not None:
         arguments.append(f"--solution={solution}")

@@ -15,9 +15,10 @@ from tester.engine.find_test import file_name_of, find_test
 from tester.engine.pytest_command import run_pytest
 from tester.engine.risks import IGNORE_RISKS_HELP
 from tester.engine.run_spec import RunSpec
+from tester.engine.sandboxed import ALLOW_UNSANDBOXED_HELP, confined
 from tester.tools.shrink.delta_debugging import parse_budget
 
-__all__ = ["IgnoreRisks", "Solution", "Test", "register", "shrink"]
+__all__ = ["AllowUnsandboxed", "IgnoreRisks", "Solution", "Test", "register", "shrink"]
 
 Test = Annotated[
     str,
@@ -31,6 +32,7 @@ Solution = Annotated[
     typer.Option(help="The folder that contains the solution to test.", show_default="the lab that you are in"),
 ]
 IgnoreRisks = Annotated[bool, typer.Option("--ignore-risks", help=IGNORE_RISKS_HELP)]
+AllowUnsandboxed = Annotated[bool, typer.Option("--allow-unsandboxed", help=ALLOW_UNSANDBOXED_HELP)]
 
 _CRASHED = 3
 _NOT_FOUND = (4, 5)
@@ -61,6 +63,7 @@ def shrink(
     ] = Options.schedule,
     race: Annotated[bool, typer.Option("--race", help="Detect data races, and fail the run if there is one.")] = False,
     ignore_risks: IgnoreRisks = False,
+    allow_unsandboxed: AllowUnsandboxed = False,
 ) -> None:
     """Reduce a failing run to the few faults that it needs.
 
@@ -81,6 +84,7 @@ def shrink(
     parse_budget(budget)
     test = find_test(test)
     options = Options(solution=solution, schedule=schedule, races="fail" if race else "off", keeps_last_output=True)
+    options = confined(options, allow_unsandboxed=allow_unsandboxed, unable="`tester shrink`")
     spec = RunSpec(test, number, options, Plan(waives_risks=ignore_risks))
     command = [*spec.arguments(), "--shrink", "--shrink-budget", budget, "-q"]
     name = file_name_of(test)
