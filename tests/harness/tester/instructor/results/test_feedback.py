@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import html
 import io
 import tarfile
 import zipfile
@@ -13,7 +14,6 @@ import pytest
 from msgspec import structs
 from typer.testing import CliRunner
 
-from labrpc.errors import UsageError
 from tester.cli import app
 from tester.course.runs.allowances import Allowance
 from tester.instructor.results.gradebook import Filled, fill
@@ -28,7 +28,7 @@ pytestmark = pytest.mark.slow
 
 
 def prepared(folder: Path, book: str, files: Mapping[str, str]) -> Path:
-    (folder / "book.csv").write_text(book)
+    (folder / "book.csv").write_text(book, encoding="utf-8")
     with open_store(graded(folder / "g", files)) as store:
         write(store, COURSE, folder / "g")
     return folder / "g"
@@ -49,6 +49,11 @@ def unzipped(content: bytes) -> dict[str, bytes]:
 
 def title_of(page: bytes) -> bytes:
     return page.partition(b"<title>")[2].partition(b"</title>")[0]
+
+
+def titles_by_file(found: Filled) -> dict[str, str]:
+    pages = {name: unzipped(content)["report.html"] for name, content in found.reports.items()}
+    return {name: html.unescape(title_of(page).decode()) for name, page in pages.items()}
 
 
 def as_moodle_reads(found: Filled, folder: Path) -> dict[str, str]:
@@ -127,9 +132,24 @@ def test_a_report_without_the_systems_number_is_named_and_left_out(tmp_path, boo
     assert not any("attached" in cell for line in found.lines for cell in line)
 
 
-def test_another_list_is_refused(tmp_path):
-    with pytest.raises(UsageError, match="--feedback needs Moodle's"):
-        filled(tmp_path, "name,2A\nAnn,", {"Ann": ""})
+def test_with_any_other_list_each_student_who_has_work_gets_a_file(tmp_path):
+    found = filled(tmp_path, "name,2A\nAnn Ames,\nBo,\nCid,", {"Ann Ames": "", "Bo": ""})
+    assert titles_by_file(found) == {"Ann_Ames_report.zip": "Ann Ames: results", "Bo_report.zip": "Bo: results"}
+    assert (found.count, found.left_out) == (2, ())
+
+
+def test_no_name_in_an_own_list_becomes_a_path_or_takes_the_file_of_another(tmp_path):
+    file_by_name = {
+        "../../a/b": "a_b_report.zip",
+        "A\\B": "A_B_line_3_report.zip",
+        "-rf $(x) <b>": "rf_x_b_report.zip",
+        "李伟": "李伟_report.zip",
+        "???": "student_report.zip",
+        "é" * 150: "é" * 100 + "_report.zip",
+    }
+    book = "\n".join(["name,2A", *(f"{name}," for name in file_by_name)])
+    found = filled(tmp_path, book, dict.fromkeys(file_by_name, ""))
+    assert titles_by_file(found) == {file: f"{name}: results" for name, file in file_by_name.items()}
 
 
 def test_a_report_that_was_changed_by_hand_is_named(tmp_path):

@@ -16,6 +16,7 @@ TEAMS = "name,team\nAnn Ames,Red\nBo Booth,Red"
 MOODLE = "Identifier,Full name,Group,Grade,Last modified (grade)\nParticipant 21,Ann Ames,Red,,-\n"
 MOODLE += "Participant 22,Bo Booth,Red,,-"
 CANVAS = 'Student,ID,Section,Lab 2B (7)\n"Ames, Ann",1,A,\n"Booth, Bo",2,A,'
+OWN_LIST = "name,2B\nAnn Ames,\nBo Booth,"
 SYSTEMS = {"Moodle": ("Red_1_assignsubmission_file", MOODLE), "Canvas": ("red_1_9_lab.zip", CANVAS)}
 systems = pytest.mark.parametrize(("file", "book"), SYSTEMS.values(), ids=SYSTEMS)
 
@@ -60,6 +61,30 @@ def test_a_team_sees_an_exception_only_if_all_members_have_it(course, file, book
     except_for(course, f"{who},2B,{line}")
     [text] = reports(course, book)
     assert (sign in text) == (who == "Red")
+
+
+@pytest.mark.parametrize("is_shared", [True, False], ids=["graded with --teams", "graded like one student"])
+def test_with_an_own_list_each_member_gets_a_file(course, is_shared):
+    course.grade("2B", [File("Red", PARTIAL)], teams=is_shared and TEAMS)
+    found = course.upload("2B", OWN_LIST, with_reports=True, teams=TEAMS).reports
+    assert list(found) == ["Ann_Ames_report.zip", "Bo_Booth_report.zip"]
+    assert all("33.35 of 100 points" in text_of(unzipped(report)["report.html"]) for report in found.values())
+
+
+def test_with_an_own_list_only_the_member_sees_an_exception(course):
+    course.grade("2B", [File("Red")], teams=TEAMS)
+    except_for(course, "Bo Booth,2B,,,-5,sick")
+    ann, bo = reports(course, OWN_LIST)
+    assert ("sick" in ann, "100 of 100" in ann) == (False, True)
+    assert ("sick" in bo, "95 of 100" in bo) == (True, True)
+
+
+def test_with_an_own_list_namesakes_get_their_own_reports_under_their_addresses(course):
+    names = "name,student,email\nli1,Wei Li (a),a@uni.edu\nli2,Wei Li (b),b@uni.edu"
+    course.grade("2B", [File("li1"), File("li2", None)], names_file=names)
+    found = course.upload("2B", "name,email,2B\nWei Li,b@uni.edu,\nWei Li,a@uni.edu,", with_reports=True).reports
+    is_refused = {name: "not graded" in text_of(unzipped(report)["report.html"]) for name, report in found.items()}
+    assert is_refused == {"Wei_Li_a@uni.edu_report.zip": False, "Wei_Li_b@uni.edu_report.zip": True}
 
 
 def test_the_instructor_learns_whose_points_the_teams_report_does_not_show(course):
