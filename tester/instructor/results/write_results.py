@@ -14,7 +14,6 @@ test's runs are included.
 
 from __future__ import annotations
 
-import contextlib
 import csv
 import io
 import re
@@ -35,7 +34,7 @@ from tester.instructor.results.results_folder import ResultsWriter, is_ours
 from tester.instructor.results.results_json import as_bytes, refusal_json, submission_json
 from tester.instructor.results.similar_failures import failing_alike
 from tester.instructor.results.student_page import failure_folder, refusal_page, student_page
-from tester.instructor.similar.similar_code import flagged_pairs
+from tester.instructor.similar.similar_code import FlaggedPairs, flagged_pairs
 from tester.instructor.term.facts import Facts
 from tester.instructor.term.points import Points, derive, missing_students
 
@@ -66,12 +65,14 @@ def write(
     on_kept: Callable[[Path, Path], object] = lambda file, copy: None,
     *,
     settle: bool = False,
+    similar: FlaggedPairs | None = None,
 ) -> Points:
     """Writes all results below `out`, and removes outdated ones; returns the points.
 
     Args:
         on_kept: is called as `on_kept(file, backup)` for each file that somebody has edited, before it is overwritten.
         settle: whether nobody will make the missing runs, so that each test is scored by its finished runs.
+        similar: the result of `flagged_pairs`, if the caller has it already.
 
     Raises:
         UsageError: `out` cannot be written.
@@ -83,9 +84,7 @@ def write(
     scores, refusals = list(points.scores.values()), points.refusals
     of = sum(map(rules.points_of, rules.parts), Decimal(0))
     refused_parts = {work.name: tuple(own) for own in points.refused.values() for work in own.values()}
-    similar = {}
-    with contextlib.suppress(UsageError):  # `tester grade` prints why nothing was compared
-        similar = flagged_pairs(store)
+    similar = similar or flagged_pairs(store)
     with ResultsWriter(out, on_kept) as tree:
         for key, score in points.scores.items():
             elsewhere = points.elsewhere.get(key, ())
@@ -102,7 +101,7 @@ def write(
             tree.write("class.xlsx", workbook)
         tree.write("class.json", as_bytes(class_json(scores, refusals, rules.name, rules.tests)))
         missing = missing_students(facts, rules.parts)
-        tree.write("index.html", class_page(scores, refusals, rules.name, missing, similar))
+        tree.write("index.html", class_page(scores, refusals, rules.name, missing, similar.by_parts))
         tree.write(_ROSTER, roster_csv(facts, rules.parts))
     return points
 

@@ -89,8 +89,8 @@ def similar_command(
 
     For each submission of a pair, the command calculates the percentage of its
     fingerprints that the other submission contains. The similarity of the pair is
-    the higher of these two percentages. A pair is shown as "equal" if both
-    submissions have the same fingerprints. A pair that shares fewer than 8
+    the higher of these two percentages. A pair is shown as "equal" only if the
+    compared files are the same, byte for byte. A pair that shares fewer than 8
     fingerprints (about 15 lines) is never flagged.
 
     For example:

@@ -36,6 +36,7 @@ __all__ = [
     "LEAST",
     "REFERENCE",
     "Comparison",
+    "FlaggedPairs",
     "Pair",
     "Work",
     "comparisons",
@@ -92,13 +93,21 @@ class Pair:
         first, second: the names of each work's students. `second` is `REFERENCE` for a match with the reference.
         percent: the share of one work's fingerprints that occur in the other work, rounded down. It is computed in both
             directions, and the larger value counts.
-        is_equal: whether both works have exactly the same fingerprints.
+        is_equal: whether both works have the same files, byte for byte.
     """
 
     first: str
     second: str
     percent: int
     is_equal: bool
+
+
+@dataclass(frozen=True)
+class FlaggedPairs:
+    """The flagged pairs of each comparison, by its parts. If nothing could be compared, `error` says why."""
+
+    by_parts: Mapping[tuple[str, ...], Sequence[Pair]]
+    error: str = ""
 
 
 def comparisons(
@@ -203,23 +212,28 @@ def pairs_in(comparison: Comparison, least: int = LEAST) -> tuple[list[Pair], li
         shares = (len(of_first & in_second), len(of_first)), (len(of_second & in_first), len(of_second))
         percent = max(100 * shared // total if shared >= _MIN_SHARED else 0 for shared, total in shares)
         if percent >= least and first.team != second.team:
-            pairs.append(Pair(first.students, second.students, percent, of_first == of_second))
+            pairs.append(Pair(first.students, second.students, percent, first.files == second.files))
     return sorted(pairs, key=lambda pair: (-pair.percent, not pair.is_equal)), notes
 
 
-def flagged_pairs(store: Store, parts: Sequence[str] = ()) -> dict[tuple[str, ...], list[Pair]]:
-    """Returns the flagged pairs of each comparison, by its parts. Takes and raises the same as `comparisons`."""
-    return {group.parts: pairs_in(group)[0] for group in comparisons(store, parts)[0]}
-
-
-def similar_line(store: Store, parts: Sequence[str]) -> str:
-    """Returns the line that `tester grade` prints about flagged pairs in `parts`, or "" if no pair is flagged."""
+def flagged_pairs(store: Store) -> FlaggedPairs:
+    """Compares the class in all graded parts. That takes seconds in a large class, so keep the result."""
     try:
-        found = flagged_pairs(store, parts)
+        return FlaggedPairs({group.parts: pairs_in(group)[0] for group in comparisons(store, ())[0]})
     except UsageError as error:  # a hint must not make a grading fail
-        return f"submissions were not compared for similar code: {error}"
-    count = len({(pair.first, pair.second) for pairs in found.values() for pair in pairs})
-    words = ["tester", "similar", "--grades", str(store.path.parent), *(["--parts", ",".join(parts)] if parts else [])]
+        return FlaggedPairs({}, str(error))
+
+
+def similar_line(flagged: FlaggedPairs, grades: Path, parts: Sequence[str]) -> str:
+    """Returns the line that `tester grade` prints about flagged pairs in `parts`, or "" if no pair is flagged.
+
+    No `parts` stands for all. `grades` is the folder of results.
+    """
+    if flagged.error:
+        return f"submissions were not compared for similar code: {flagged.error}"
+    found = [pairs for compared, pairs in flagged.by_parts.items() if not parts or set(parts) & set(compared)]
+    count = len({(pair.first, pair.second) for pairs in found for pair in pairs})
+    words = ["tester", "similar", "--grades", str(grades), *(["--parts", ",".join(parts)] if parts else [])]
     pairs = "1 pair of submissions has" if count == 1 else f"{count} pairs of submissions have"
     return f"{pairs} largely the same code, which changes no points; see: {command_line(words)}" if count else ""
 

@@ -127,7 +127,7 @@ def check_first_assignment(work: Work) -> None:
     assert "Fay Fox" in grade("2A", "--dry-run")
     assert not Path("grades").exists()
     assert "tester similar" in grade("2A")
-    assert "equal Ann Ames and Eve East" in succeeds("similar", "--grades", "grades")
+    assert "100 % Ann Ames and Eve East" in succeeds("similar", "--grades", "grades")
     assert uploaded("2A") == ["50", "50", "50", "50", "50", "0"]
     with zipfile.ZipFile("2A-feedback.zip") as feedback:
         assert {name.partition("_")[0] for name in feedback.namelist()} == set(work)

@@ -27,6 +27,7 @@ from tester.instructor.similar.similar_code import (
     REFERENCE,
     Comparison,
     comparisons,
+    flagged_pairs,
     pairs_in,
     similar_line,
 )
@@ -126,11 +127,18 @@ def test_independent_solutions_of_a_short_part_are_not_flagged(tmp_path):
 
 
 @pytest.mark.slow
-def test_a_disguised_copy_is_equal_even_in_a_module_beside_the_package(tmp_path):
+def test_a_disguised_copy_is_found_even_in_a_module_beside_the_package_but_is_not_equal(tmp_path):
     copy = {path: disguised(source) for path, source in OWN.items()}
     moved = {**OWN, "raft/raft.py": b"from mine import *", "mine.py": OWN["raft/raft.py"]}
     found = compared(tmp_path, {"ann": OWN, "bob": copy, "cid": moved, "dee": OTHER})
-    assert flagged(found) == [("ann", "bob", True), ("ann", "cid", True), ("bob", "cid", True)]
+    assert flagged(found) == [("ann", "bob", False), ("ann", "cid", False), ("bob", "cid", False)]
+    assert {pair.percent for pair in pairs_in(found)[0]} == {100}
+
+
+def test_files_that_differ_in_one_constant_are_not_equal(tmp_path):
+    one, two = {**OWN, "raft/x.py": b"N = 1"}, {**OWN, "raft/x.py": b"N = 2"}
+    students = {"a": one, "b": two, "c": one}
+    assert flagged(compared(tmp_path, students)) == [("a", "c", True), ("a", "b", False), ("b", "c", False)]
 
 
 def test_added_code_does_not_hide_a_copy(tmp_path):
@@ -157,9 +165,10 @@ def test_inserted_statements_neither_hide_a_copy_nor_make_one(tmp_path):
 
 
 @pytest.mark.slow
-def test_two_copies_with_different_log_lines_are_equal(tmp_path):
+def test_two_copies_with_different_log_lines_share_all_their_code(tmp_path):
     students = {"ann": with_insertions(OWN, "print(f'{self.me}')"), "bob": with_insertions(OWN, "log.info('%s', x)")}
-    assert flagged(compared(tmp_path, students)) == [("ann", "bob", True)]
+    [pair], _ = pairs_in(compared(tmp_path, students))
+    assert (pair.percent, pair.is_equal) == (100, False)
 
 
 def test_the_skeleton_with_a_few_lines_is_not_flagged(tmp_path):
@@ -187,11 +196,13 @@ def test_a_file_that_cannot_be_parsed_is_named_and_the_rest_compared(tmp_path, s
 @pytest.mark.slow
 def test_the_line_of_a_grading_counts_a_pair_once_and_is_empty_without_one(tmp_path):
     with stored(tmp_path, {"ann": OWN, "bob": OTHER}, ["2A", "2B"]) as store:
-        assert similar_line(store, ["2A", "2B"]) == ""
+        assert similar_line(flagged_pairs(store), tmp_path, ["2A", "2B"]) == ""
         with pytest.raises(UsageError, match="--parts must name"):
             comparisons(store, ["3A"])
     with stored(tmp_path, {"cid": OWN}, ["2A", "2B"]) as store:
-        assert similar_line(store, ["2A", "2B"]).startswith("1 pair ")
+        found = flagged_pairs(store)
+    lines = [similar_line(found, tmp_path, parts) for parts in ([], ["2A", "2B"], ["2B"], ["3A"])]
+    assert [line[:7] for line in lines] == ["1 pair ", "1 pair ", "1 pair ", ""]
 
 
 @pytest.mark.slow
