@@ -1,26 +1,19 @@
-"""Builds the tables that `tester grade` prints: a table of points, or in a dry run a table of submissions."""
+"""Builds the table of points that `tester grade` prints."""
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
-from decimal import Decimal
+from collections.abc import Sequence
 
 from rich.table import Table
 from rich.text import Text
 
-from tester.base.text import some
 from tester.course.rules.course_rules import Rules
-from tester.course.runs.scores import PartScore, SubmissionScore, shown
-from tester.course.submission.given_files import own_files
-from tester.course.submission.submission import Refusal
-from tester.instructor.intake.one_for_each_student import Taken
+from tester.course.runs.scores import SubmissionScore, shown
 from tester.instructor.lists.safe_text import plain
-from tester.instructor.results.results_json import days_sentence, signed
+from tester.instructor.results.results_json import signed
 from tester.instructor.results.similar_failures import kinds
-from tester.instructor.term.facts import Facts
-from tester.instructor.term.points import Points
 
-__all__ = ["points_table", "submissions_table"]
+__all__ = ["points_table"]
 
 _MOST_NAMES = 8
 
@@ -64,40 +57,3 @@ def _failing(score: SubmissionScore) -> str:
     names = [f"{test.rule.test} {len(test.passed)}/{test.counted}" for test in failing]
     more = [f"and {len(names) - _MOST_NAMES} more"] if len(names) > _MOST_NAMES else []
     return ", ".join([*names[:_MOST_NAMES], *more])
-
-
-def submissions_table(rules: Rules, facts: Facts, points: Points, download: Mapping[str, Taken]) -> Table:
-    """Returns the table for a dry run: each student's files for the parts of `rules`, and the late penalty."""
-    table = Table(title=rules.name or None)
-    for column in ("student", "handed in as", "graded files", "late"):
-        table.add_column(column, overflow="fold")
-    titles, first = facts.roster.titles(), rules.parts[0]
-    mine = {key: own[first] for key, own in facts.counted().items() if first in own and own[first].name in download}
-    for title, key in sorted((titles.get(key, work.original), key) for key, work in mine.items()):
-        work = mine[key]
-        if isinstance(work, Refusal):
-            files = Text(f"refused: {work.reason}", "red")
-            late = ""
-        else:
-            files = Text(some(sorted(own_files(work.files)), _MOST_NAMES))
-            late = _late_in_parts(points.scores[key], rules.parts)
-        table.add_row(Text(plain(title)), Text(plain(download[work.name].handed_in)), files, late)
-    return table
-
-
-def _late_in_parts(score: SubmissionScore, parts: Sequence[str]) -> str:
-    """Returns one text if the lateness is the same in all `parts`, and otherwise a line for each part."""
-    texts = {part.part: _late(part) for part in score.parts if part.part in parts}
-    if len(set(texts.values())) == 1:
-        return texts[parts[0]]
-    return "\n".join(f"{part}: {text}" for part, text in texts.items())
-
-
-def _late(part: PartScore) -> str:
-    allowed, days = part.allowed, part.submission.days_late
-    if allowed.points is not None:
-        return f"{shown(allowed.points)} points, set by hand"
-    if not days:
-        return "on time"
-    percent = shown(part.deduction_from(Decimal(100)))
-    return f"{days_sentence(days, allowed.extension, allowed.slip_days)}: {percent} % off"

@@ -48,13 +48,13 @@ def foreseen_causes(score: SubmissionScore, parts: Collection[str]) -> list[str]
     return _by_cause((part.part, _absent(part) or _foreseen(part)) for part in _of_tests(score, parts))
 
 
-def unrun_lines(causes: Iterable[tuple[SubmissionScore, list[str]]], title: str = "never ran") -> list[str]:
+def unrun_lines(causes: Iterable[tuple[SubmissionScore, list[str]]]) -> list[str]:
     """Returns the lines to print about work that never ran, or [] if there is no such work.
 
     `causes` pairs each student's score with the result of `unrun_causes`. There is a line for each student and cause. A
     last line tells the instructor how to repair such work.
     """
-    lines = [plain(f"{title}: {score.original}, {cause}") for score, texts in causes for cause in texts]
+    lines = [plain(f"never ran: {score.original}, {cause}") for score, texts in causes for cause in texts]
     return [*lines, REMEDY] if lines else []
 
 

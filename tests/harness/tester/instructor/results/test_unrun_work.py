@@ -38,8 +38,8 @@ FORESEEN = {
 CAUSES = FORESEEN | {"syntax": "SyntaxError", "misspelt": "Rfat", "unwritten": "2A: "}
 
 
-def listed(output: str, title: str) -> dict[str, str]:
-    return dict(re.findall(rf"^{title}: (\w+), (.*)", output, re.MULTILINE))
+def listed(output: str) -> dict[str, str]:
+    return dict(re.findall(r"^never ran: (\w+), (.*)", output, re.MULTILINE))
 
 
 def assert_causes(found: dict[str, str], expected: dict[str, str]) -> None:
@@ -59,14 +59,15 @@ def command(tmp_path, monkeypatch):
 
 def test_a_dry_run_names_what_the_source_shows_and_runs_nothing(command, tmp_path):
     make_folder(tmp_path / "class" / "writes", {"raft/__init__.py": f"open({str(tmp_path / 'ran')!r}, 'w')".encode()})
-    assert_causes(listed(command("grade class --parts 2A --out grades --dry-run"), "will not run"), FORESEEN)
+    said = command("grade class --parts 2A --out grades --dry-run")
+    assert_causes(dict(re.findall(r"^will not run +(\w+) +(.*)", said, re.MULTILINE)), FORESEEN)
     assert not (tmp_path / "ran").exists()
 
 
 def test_the_grading_the_class_page_and_the_upload_list_it(command, tmp_path):
     said = command("grade class --parts 2A --out grades --seeds seeds --allow-unsandboxed")
-    assert_causes(listed(said, "never ran"), CAUSES)
+    assert_causes(listed(said), CAUSES)
     section = (tmp_path / "grades/index.html").read_text().partition('id="unrun"')[2].partition("</section>")[0]
     assert {name for name in WORK if f">{name}<" in section} == CAUSES.keys()
     upload = "gradebook book.csv --grades grades --parts 2A --out upload.csv"
-    assert_causes(listed(command(upload), "never ran"), CAUSES)
+    assert_causes(listed(command(upload)), CAUSES)

@@ -276,32 +276,32 @@ def repositories(tmp_path_factory) -> Path:
             ["class", "--late-by-commit"],
             "",
             [
-                "kvraft/k.py, raft/a.py | on time",
-                "raft/a.py, raft/b.py | 1.5 days late: 20 % off",
-                "raft/a.py | 1 day late: 10 % off",
+                "late bob 1.5 days late: 20 % off; 2 files",
+                "late cid 1 day late: 10 % off; 1 file",
+                "ok ann on time; 2 files",
             ],
         ),
         (
             ["class@lab2b", "--late-by-commit"],
             "",
-            ["raft/a.py | on time", "raft/a.py | on time", "refused: the repository has no commit 'lab2b' |"],
+            ["refused cid the repository has no commit 'lab2b'", "ok ann on time; 1 file", "ok bob on time; 1 file"],
         ),
         (
             ["class", "--at-deadline"],
             "bob,2B,1,,,\n",
             [
-                "raft/a.py | on time",
-                "raft/a.py | on time",
-                "refused: the repository has no commit from before the deadline |",
+                "refused cid the repository has no commit from before the deadline",
+                "ok ann on time; 1 file",
+                "ok bob on time; 1 file",
             ],
         ),
         (
             ["class", "--at-deadline"],
             "bob,2B,2,,,\ncid,2B,2026-11-21 20:00,,,\n",
             [
-                "raft/a.py | on time",
-                "raft/a.py, raft/b.py | 1.5 days late, less an extension of 2 days: 0 % off",
-                "raft/a.py | 1 day late, less an extension of 1 day: 0 % off",
+                "ok ann on time; 1 file",
+                "ok bob 1.5 days late, less an extension of 2 days: 0 % off; 2 files",
+                "ok cid 1 day late, less an extension of 1 day: 0 % off; 1 file",
             ],
         ),
     ],
@@ -312,8 +312,7 @@ def test_a_dry_run_lists_repositories(repositories, monkeypatch, arguments, line
     monkeypatch.setenv("COLUMNS", "200")
     Path("exceptions.csv").write_text(HEAD + lines)
     result = command_line("grade", *arguments, "--parts", "2B", "--course", "course.toml", "--out", "out", "--dry-run")
-    cells = [line.split("│")[3:5] for line in result.stdout.splitlines() if line.startswith("│")]
-    assert [" | ".join(map(str.strip, each)).strip() for each in cells] == rows
+    assert [" ".join(line.split()) for line in result.stdout.splitlines()[:-1]] == rows
     assert result.exit_code == any("refused" in row for row in rows)
     assert not Path("out").exists()
 
@@ -327,4 +326,4 @@ def test_a_teams_repository_is_read_at_the_latest_deadline_of_its_members(reposi
     Path("exceptions.csv").write_text(f"{HEAD}Uli,2B,{days[0]},,,\nVi,2B,{days[1]},,,\n")
     rules = "--parts", "2B", "--course", "course.toml", "--teams", "teams.csv"
     result = command_line("grade", "class", "--at-deadline", *rules, "--out", "out", "--dry-run")
-    assert result.stdout.count("raft/a.py, raft/b.py") == 2
+    assert result.stdout.count("2 files; submitted as bob") == 2
