@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import html
 from pathlib import Path
+from unittest.mock import Mock
 
 import pytest
 from typer.testing import CliRunner
@@ -13,6 +14,7 @@ from tester.course.submission import read_submission
 from tester.instructor import grade
 from tester.instructor.lists.archives import zipped
 from tester.instructor.results.gradebook import fill
+from tester.instructor.similar import similar_code
 from tests.harness.tester.course.handed_in import make_folder, make_zip
 from tests.harness.tester.instructor.results.test_feedback import unzipped
 from tests.harness.tester.instructor.similar.test_similar import OWN
@@ -122,6 +124,16 @@ def test_only_the_class_page_names_similar_code(without_runs):
     assert "&lt;b&gt;ob" in section("similar")
     assert ("cid" in section("similar"), "cid" in section("submissions")) == (False, True)
     assert "&lt;b&gt;ob" not in Path("g/submissions/ann/report.html").read_text()
+
+
+def test_a_grading_compares_the_class_once_however_often_it_writes_the_results(without_runs, monkeypatch):
+    for name in ("ann", "bob"):
+        make_folder(Path("class", name), OWN)
+    graded("class")  # its runs are still missing, so the next command writes the results before and after its runs
+    compare = Mock(wraps=similar_code.pairs_in)
+    monkeypatch.setattr(similar_code, "pairs_in", compare)
+    assert "1 pair of submissions" in graded("class")
+    assert ("ann and bob" in section("similar"), compare.call_count) == (True, 1)
 
 
 @pytest.mark.parametrize("path", ["lab.zip", "lab"])

@@ -37,6 +37,7 @@ from tester.instructor.intake.one_for_each_student import Taken, one_for_each_st
 from tester.instructor.platforms.owner import Owner
 from tester.instructor.results import feedback, write_results
 from tester.instructor.results.gradebook import Filled, fill
+from tester.instructor.similar.similar_code import FlaggedPairs
 from tester.instructor.term import changed_tests, read_class, todays_rules
 from tester.parts import PACKAGES
 
@@ -73,7 +74,8 @@ def stand_ins() -> Iterator[None]:
         for name in ("_why_not_sandboxed", "points_table", "similar_line"):
             patch.setattr(grade, name, lambda *_: "")
         patch.setattr(write_results, "class_workbook", lambda *_: None)
-        patch.setattr(write_results, "flagged_pairs", lambda *_: {})
+        for module in (grade, write_results):
+            patch.setattr(module, "flagged_pairs", lambda *_: FlaggedPairs({}))
         patch.setattr(write_results, "class_json", lambda *_: {})
         patch.setattr(write_results, "class_page", lambda *_: b"")
         for name in ("all_tests", "data_of_tests"):
