@@ -1,29 +1,30 @@
-"""Writes the page for the class: each student's points, then problems, the hardest tests and common verdicts."""
+"""Writes the page for the class: its common mistakes, each student's points, then problems and statistics."""
 
 from __future__ import annotations
 
 import functools
 import math
 import statistics
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from decimal import Decimal
 from types import MappingProxyType
 from typing import NamedTuple
 
 from tester.base.pages.markup import Markup, join, tag
-from tester.course.runs.jobs_and_outcomes import Outcome
 from tester.course.runs.scores import SubmissionScore, TestScore, percent, shown
 from tester.course.submission.submission import Refusal
 from tester.instructor.lists.safe_text import plain
+from tester.instructor.results.class_mistakes import FailedRun, Mistake, assignments, mistakes
 from tester.instructor.results.class_table import grade_cells
+from tester.instructor.results.handout_requirements import requirements_for
 from tester.instructor.results.html_elements import Column, anchor, badge, code, link, render, table
 from tester.instructor.results.results_json import exception_sentences, why_no_points
 from tester.instructor.results.similar_failures import kinds, verdict_of
+from tester.instructor.results.student_page import failure_folder
 from tester.instructor.results.svg_charts import bar, histogram
 from tester.instructor.results.unrun_work import unrun_causes
 from tester.instructor.similar.similar_code import Pair
 from tester.parts import PARTS
-from tester.report.failures.failure_kinds import alike
 
 __all__ = ["REPORT", "class_page"]
 
@@ -32,10 +33,14 @@ REPORT = "report.html"
 
 _BINS = 10
 _HARDEST = 8
-_MOST_VERDICTS = 15
+_MOST_MISTAKES = 15
 _MOST_NAMES = 8
 _MOST_TESTS = 3
 _MOST_PAIRS = 50
+
+_EXAMPLE_FILES = {"timeline.html": "report and timeline", "report.txt": "as text"}
+
+_Paths = Mapping[str, Collection[str]]
 
 _RATE_COLUMNS = (Column("runs that pass"), Column("", "number"))
 """The columns for the two cells that `_rate` returns: a bar and a percentage."""
@@ -53,6 +58,7 @@ def class_page(
     course: str,
     missing: Mapping[str, Sequence[str]] = MappingProxyType({}),
     similar: Mapping[tuple[str, ...], Sequence[Pair]] = MappingProxyType({}),
+    paths: _Paths = MappingProxyType({}),
 ) -> bytes:
     """Returns the class's page as HTML.
 
@@ -62,15 +68,16 @@ def class_page(
         course: the course's name.
         missing: maps a student's name to the parts for which the student handed in nothing.
         similar: maps parts to the pairs whose code for these parts is flagged as similar.
+        paths: maps the name of each student's folder in submissions/ to the paths of the files in it.
     """
     scores = [score for score in everybody if not score.is_trial]
     all_sections = [
+        _Section("Common mistakes", "mistakes", _mistakes(scores, paths)),
         _Section("Submissions", "submissions", _students(everybody, refusals)),
         _Section("Never ran", "unrun", _unrun(everybody)),
         _Section("Scores", "scores", _distribution([score for score in scores if not score.refused])),
         _Section("Parts", "parts", _parts(scores)),
         _Section("Hardest tests", "hardest", _hardest(scores)),
-        _Section("Commonest verdicts", "verdicts", _verdicts(scores)),
         _Section("Unresolved", "unresolved", _unresolved(everybody)),
         _Section("Refused", "refused", _refused(everybody, refusals)),
         _Section("No submission", "missing", _missing(missing)),
@@ -124,6 +131,79 @@ def _cards(scores: Sequence[SubmissionScore], refusals: Sequence[Refusal], missi
 
 def _is_late(score: SubmissionScore) -> bool:
     return any(late.days > late.extension for late in score.lateness)
+
+
+def _mistakes(scores: Sequence[SubmissionScore], paths: _Paths) -> list[Markup]:
+    """Returns the tables of each assignment, beginning with the latest. Those of earlier assignments are folded."""
+    content: list[Markup] = []
+    for parts in reversed(assignments(scores)):
+        tables = _tables_of_mistakes(mistakes(scores, parts), paths)
+        title = f"Part {parts[0]}" if len(parts) == 1 else f"Parts {', '.join(parts)}"
+        if tables and content:
+            content.append(tag("details", tag("summary", title), *tables))
+        elif tables:
+            content += [tag("h3", title), *tables]
+    return content
+
+
+def _tables_of_mistakes(found: Sequence[Mistake], paths: _Paths) -> list[Markup]:
+    of_safety = (
+        "Each failing run counts for the first safety rule that it breaks, so a submission may be in several rows. "
+        "The submissions in a row may break its rule for different reasons."
+    )
+    of_symptoms = "Submissions that break no safety rule, each under the symptom that fails most of its tests."
+    return [
+        *_table_of_mistakes(of_safety, "broken safety rule", [each for each in found if each.is_of_safety], paths),
+        *_table_of_mistakes(of_symptoms, "what did not hold", [each for each in found if not each.is_of_safety], paths),
+    ]
+
+
+def _table_of_mistakes(caption: str, heading: str, found: Sequence[Mistake], paths: _Paths) -> list[Markup]:
+    columns = [Column(heading, "rule"), Column("submissions", "who"), Column("example", "words")]
+    rows = [[_rule(mistake), _who(mistake), _example(mistake, paths)] for mistake in found[:_MOST_MISTAKES]]
+    content = _table(caption, columns, rows)
+    left = len(found) - _MOST_MISTAKES
+    if left > 0:
+        content.append(tag("p", f"And {left} more, which are no more common.", class_="soft"))
+    return content
+
+
+def _rule(mistake: Mistake) -> Markup:
+    """Says what was broken, and where the handouts require it."""
+    if not mistake.claim:
+        tests = [code(name) for name in dict.fromkeys(run.test.rule.test for run in mistake.runs)]
+        title = f"The rule {mistake.rule}" if mistake.rule else "One check"
+        return join([title, " in ", _some(tests, _MOST_TESTS)])
+    # A claim marks code as Markdown does, so every second piece is code.
+    pieces = [code(piece) if place % 2 else piece for place, piece in enumerate(mistake.claim.split("`"))]
+    first_part = min(run.test.rule.part for run in mistake.runs)
+    sources = [tag("p", str(requirement), class_="soft") for requirement in requirements_for(mistake.rule, first_part)]
+    return join([*pieces, *sources])
+
+
+def _who(mistake: Mistake) -> Markup:
+    """Counts and names the students. Each link leads to a test on the student's page that has failed in this way."""
+    links = [_link(run.student, "" if run.is_hidden else anchor(run.test)) for run in mistake.first_runs]
+    cell = [tag("strong", str(len(links))), tag("p", join(links[:_MOST_NAMES], ", "))]
+    if more := links[_MOST_NAMES:]:
+        cell.append(tag("details", tag("summary", f"and {len(more)} more"), join(more, ", ")))
+    return join(cell)
+
+
+def _example(mistake: Mistake, paths: _Paths) -> Markup:
+    def links(run: FailedRun) -> list[Markup]:
+        name, folder = run.student.name, failure_folder(run.outcome.job)
+        return [
+            link(label, "submissions", name, "failures", folder, file)
+            for file, label in _EXAMPLE_FILES.items()
+            if f"failures/{folder}/{file}" in paths.get(name, ())
+        ]
+
+    example = mistake.example(has_report=lambda run: bool(links(run)))
+    if example is None:
+        return tag("span", "Only hidden tests fail in this way.", class_="soft")
+    reports = join(links(example), ", ") or tag("span", "no report was saved", class_="soft")
+    return join([example.first_sentence, tag("p", _name_of(example.test), ": ", reports)])
 
 
 def _distribution(scores: Sequence[SubmissionScore]) -> list[Markup]:
@@ -230,50 +310,6 @@ def _tests(scores: Sequence[SubmissionScore]) -> list[Markup]:
         "have missing runs (unresolved)."
     )
     return _table(caption, columns, rows)
-
-
-class _FailedRun(NamedTuple):
-    submission: SubmissionScore
-    test: TestScore
-    outcome: Outcome
-
-
-def _verdicts(scores: Sequence[SubmissionScore]) -> list[Markup]:
-    """Returns a table of the kinds of failure, beginning with the kind that occurs in the most submissions."""
-    runs = [_FailedRun(score, test, outcome) for score in scores for test in score.tests for outcome in test.failed]
-    groups = alike(runs, lambda run: run.outcome.verdict)
-    groups.sort(key=lambda group: -len({run.submission.name for run in group}))
-    rows = [_verdict_row(group) for group in groups[:_MOST_VERDICTS]]
-    columns = [
-        Column("verdict", "words"),
-        Column("submissions", "number"),
-        Column("runs", "number"),
-        Column("tests", "words"),
-        Column("of", "names"),
-    ]
-    caption = "Failures that break the same rule at the same place are grouped; each row shows an example."
-    content = _table(caption, columns, rows)
-    left = len(groups) - _MOST_VERDICTS
-    if left > 0:
-        content.append(tag("p", f"And {left} more kinds of failure, which are less common.", class_="soft"))
-    return content
-
-
-def _verdict_row(runs: Sequence[_FailedRun]) -> list[str]:
-    """Describes `runs`, which failed alike. Each submission's link leads to its first test that failed in this way."""
-    first_runs: dict[str, _FailedRun] = {}
-    for run in runs:
-        first_runs.setdefault(run.submission.name, run)
-    links = [_link(run.submission, anchor(run.test)) for run in first_runs.values()]
-    tests = [code(name) for name in dict.fromkeys(run.test.rule.test for run in runs)]
-    verdict = join([verdict_of(runs[0].outcome), *_credit(runs)])
-    return [verdict, str(len(links)), str(len(runs)), _some(tests, _MOST_TESTS), _some(links)]
-
-
-def _credit(runs: Sequence[_FailedRun]) -> list[Markup]:
-    """Says how many of the failed runs have earned partial credit, if any have."""
-    costs = [run.test.cost_of(run.outcome) for run in runs if run.outcome.is_only_risk and run.test.has_partial_credit]
-    return [tag("p", f"In {len(costs)} of these runs, {costs[0]}.", class_="soft")] if costs else []
 
 
 def _unresolved(scores: Sequence[SubmissionScore]) -> list[Markup]:

@@ -85,10 +85,12 @@ def write(
     of = sum(map(rules.points_of, rules.parts), Decimal(0))
     refused_parts = {work.name: tuple(own) for own in points.refused.values() for work in own.values()}
     similar = similar or flagged_pairs(store)
+    paths_by_student = {}
     with ResultsWriter(out, on_kept) as tree:
         for key, score in points.scores.items():
             elsewhere = points.elsewhere.get(key, ())
-            _write_submission(tree, score, store, rules.name, refused_parts.get(score.name, ()), elsewhere)
+            refused = refused_parts.get(score.name, ())
+            paths_by_student[score.name] = _write_submission(tree, score, store, rules.name, refused, elsewhere)
         for refusal in refusals:
             folder = f"submissions/{refusal.name}"
             tree.write(f"results-json/{refusal.name}.json", as_bytes(refusal_json(refusal, of)))
@@ -101,7 +103,7 @@ def write(
             tree.write("class.xlsx", workbook)
         tree.write("class.json", as_bytes(class_json(scores, refusals, rules.name, rules.tests)))
         missing = missing_students(facts, rules.parts)
-        tree.write("index.html", class_page(scores, refusals, rules.name, missing, similar.by_parts))
+        tree.write("index.html", class_page(scores, refusals, rules.name, missing, similar.by_parts, paths_by_student))
         tree.write(_ROSTER, roster_csv(facts, rules.parts))
     return points
 
@@ -125,8 +127,11 @@ def _write_submission(
     course: str,
     refused_parts: Sequence[str],
     elsewhere: Collection[str],
-) -> None:
-    """Writes a student's results. The report leaves out the parts `elsewhere`, which another report covers."""
+) -> set[str]:
+    """Writes a student's results, and returns the paths in the student's folder.
+
+    The report leaves out the parts `elsewhere`, which another report covers.
+    """
     artefacts = _artefacts(score, store)
     own = replace(score, parts=tuple(part for part in score.parts if part.is_graded or part.part not in elsewhere))
     files = _report_files(own, artefacts, course, refused_parts)
@@ -134,6 +139,7 @@ def _write_submission(
     tree.write(f"results-json/{score.name}.json", as_bytes(submission_json(score, reports)))
     for path, content in files.items():
         tree.write(f"submissions/{score.name}/{path}", content)
+    return set(files)
 
 
 def _artefacts(score: SubmissionScore, store: Store) -> dict[Job, dict[str, bytes]]:

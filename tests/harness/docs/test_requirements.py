@@ -16,6 +16,7 @@ from collections.abc import Mapping
 import pytest
 
 from labrpc.base.verdict import Rule
+from tester.instructor.results.handout_requirements import requirements_in
 from tester.judge.scope import Scope
 from tester.parts import LAB_PARTS, Part
 from tests.harness.conftest import ROOT
@@ -104,6 +105,14 @@ def unstated_rules(part: Part, handouts: Mapping[str, str]) -> set[str]:
 @pytest.mark.parametrize("name", [GENERAL, *(part.name for part in LAB_PARTS)])
 def test_each_requirement_names_rules_that_exist(name):
     assert malformed_requirements(read_handouts()[name]) == []
+
+
+@pytest.mark.parametrize("name", [GENERAL, *(part.name for part in LAB_PARTS)])
+def test_the_class_page_finds_each_requirement_with_its_number_and_title(name):
+    stated = requirements(read_handouts()[name])
+    for found, (line, rules) in zip(requirements_in(name), stated.items(), strict=True):
+        assert line.startswith(f"{found.number}. **{found.title}.**")
+        assert found.rules == rules
 
 
 @pytest.mark.slow

@@ -332,6 +332,8 @@ def test_a_further_student_is_graded_and_the_earlier_points_and_reports_stay(ent
 
     assert gradebook(*WITH_LISTS, "eve") == {**WITH_LISTS, "eve": "60"}
     assert "voted for 1 and for 6" in (grades / "submissions/bob/report.html").read_text(encoding="utf-8")
+    mistakes = (grades / "index.html").read_text(encoding="utf-8").partition('id="mistakes"')[2].partition("<h2")[0]
+    assert "submissions/bob/failures/" in mistakes
     now = json.loads((grades / "class.json").read_bytes())["submissions"]
     assert {name: now[name]["score"] for name in results} == {name: results[name]["score"] for name in results}
 

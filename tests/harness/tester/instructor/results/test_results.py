@@ -551,7 +551,7 @@ def test_the_class_page_names_what_stands_out(graded: Path) -> None:
         "scores",
         "parts",
         "hardest",
-        "verdicts",
+        "mistakes",
         "unresolved",
         "refused",
         "flaky",
@@ -565,7 +565,7 @@ def test_the_class_page_names_what_stands_out(graded: Path) -> None:
     assert "for example: server 2 voted for 1" in sections["unresolved"]
     assert "central directory" in sections["refused"]
     assert "student-00" not in sections["flaky"]
-    assert ">11</td>" in sections["verdicts"]
+    assert next(iter(sections)) == "mistakes"
 
 
 def _with_one_that_does_not_start(store: MadeUpStore) -> MadeUpStore:
@@ -606,7 +606,7 @@ def test_a_class_without_failures_has_no_sections_about_them(tmp_path: Path) -> 
     write(a_class(1), COURSE, tmp_path)
     ids = _read(tmp_path / "index.html").ids
     assert {"scores", "submissions"} <= ids
-    assert not ids & {"hardest", "verdicts", "unresolved", "flaky"}
+    assert not ids & {"hardest", "mistakes", "unresolved", "flaky"}
 
 
 def test_an_empty_class_has_a_page(tmp_path: Path) -> None:
