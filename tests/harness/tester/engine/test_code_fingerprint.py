@@ -238,7 +238,7 @@ def test_help_texts_prompts_pages_the_debugger_and_the_real_clock_do_not_count(c
 @pytest.mark.slow
 @pytest.mark.parametrize(
     ("name", "function", "is_same"),
-    [("tester.course.runs.artefacts", "_page", True), ("tester.report.failures.evidence", "verdict", False)],
+    [("tester.course.runs.artefacts", "_pages", True), ("tester.report.failures.evidence", "verdict", False)],
 )
 def test_a_verdict_counts_and_its_page_does_not(name, function, is_same):
     code = own_sources()[name].code

@@ -24,7 +24,6 @@ from labrpc.base.verdict import Verdict
 from labrpc.errors import CodeFault, HarnessError, UsageError
 from labrpc.hosts import fork_server as fork_server_module
 from labrpc.hosts.fork_server import shared_fork_server
-from labrpc.hosts.sandbox import bubblewrap
 from labrpc.virtual.untrusted_child import Bounds
 from tester.clusters.run import Options, Run, protections, reference_root
 from tester.engine.graded import graded_test
@@ -32,6 +31,7 @@ from tests.harness.conftest import REACH, Lab
 from tests.harness.labrpc.hosts.long_spin import SPIN
 from tests.harness.labrpc.hosts.server_processes import is_running
 from tests.harness.sandboxed import sandboxed_run
+from tests.harness.sandboxes import sandbox
 from tests.harness.solutions import changed_reference
 from tests.harness.verdicts import assert_breaks, breaks, golden
 from tests.harness.waiting import eventually
@@ -66,15 +66,8 @@ def processes_below(pid: int) -> list[int]:
 @pytest.fixture(autouse=True, scope="module", params=[True, False], ids=["namespaces", "no namespaces"])
 def has_namespaces(request: pytest.FixtureRequest) -> Iterator[bool]:
     """Every test runs in both sandboxes, one after the other."""
-    if request.param and shared_fork_server(sandboxed=True).no_namespaces:
-        pytest.skip(f"no namespaces here: {shared_fork_server(sandboxed=True).no_namespaces}")
-    with pytest.MonkeyPatch.context() as patched:
-        if not request.param:
-            patched.setattr(bubblewrap, "unavailable", lambda: "bubblewrap is not installed")
-            patched.setattr(fork_server_module, "_shared", {})
+    with sandbox(namespaces=request.param):
         yield request.param
-        if not request.param:
-            shared_fork_server(sandboxed=True).close()
 
 
 @pytest.fixture(autouse=True)

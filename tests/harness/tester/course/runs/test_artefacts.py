@@ -4,6 +4,7 @@ from types import SimpleNamespace
 
 from tester.course.runs.artefacts import artefacts_of
 from tester.report.failures.report import Report
+from tester.report.failures.second_run import SecondRun
 from tester.report.omissions import STRICT
 
 
@@ -11,7 +12,7 @@ def test_a_report_that_cannot_be_made_still_has_the_verdict_and_the_replay_comma
     monkeypatch.delenv(STRICT, raising=False)
     monkeypatch.setattr(Report, "of", lambda *_, **__: 1 / 0)
 
-    files = artefacts_of(SimpleNamespace(verdict="no leader", replay="tester replay test_x"), [])
+    files = artefacts_of(SimpleNamespace(verdict="no leader", replay="tester replay test_x"), SecondRun())
 
     assert files.keys() == {"report.txt"}
     for text in (b"no leader", b"tester replay test_x", b"ZeroDivisionError"):

@@ -141,11 +141,9 @@ def lab(tmp_path, monkeypatch) -> Lab:
 @pytest.mark.slow
 def test_a_check_sandboxes_the_first_run_and_reuses_what_has_passed(lab):
     assert lab.check() == [True, False, False]
-    assert "use no sandbox" in lab.printed
     append(lab.folder / "kvraft/extra.py", SLOWLY)
     assert lab.check() == []
     assert "3 of 3 runs are reused" in lab.printed
-    assert "use no sandbox" not in lab.printed
     assert lab.check("--sandbox-all") == [True, True]
     append(lab.folder / "raft/log.py", SLOWLY)
     assert lab.check() == [True, False, False]

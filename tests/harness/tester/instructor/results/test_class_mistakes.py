@@ -126,10 +126,10 @@ def test_the_example_is_the_shortest_run_whose_report_is_about_the_rule_itself(t
     assert row.reports == ["cid test_a"]
 
 
-def test_the_example_is_the_first_run_of_its_kind_because_that_one_is_recorded(tmp_path):
+def test_the_example_is_a_recorded_run_even_if_another_is_shorter(tmp_path):
     rule, store = a_rule("2A", "test_a", runs=2), MadeUpStore([submission("ann")])
     first, second = outcomes(store.taken[0].digest, rule, [FAILED] * 2, TWO_VOTES)
-    store.known[first.job.digest] = [first, structs.replace(second, virtual_s=0.1)]
+    store.known[first.job.digest] = [structs.replace(first, is_recorded=True), structs.replace(second, virtual_s=0.1)]
     store.kept = {first.job: {"report.txt": b"first"}, second.job: {"report.txt": b"second"}}
     assert [row.reports for row in rows_of(store, tmp_path, [rule])] == [["first"]]
 

@@ -10,7 +10,7 @@ import csv
 import functools
 import json
 import sqlite3
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from decimal import Decimal
 from pathlib import Path
@@ -180,10 +180,8 @@ def _taken(files: Sequence[File], download: str) -> list[Taken]:
     return sorted(one_for_each_student(read), key=lambda each: each.result.name)
 
 
-def _run(
-    err: object, store: Store, course: object, request: object, submissions: Iterable[Submission], inputs: object
-) -> None:
-    correct = {each.digest for each in submissions if each.files["raft/work.py"].startswith(b"100 ")}
+def _run(err: object, store: Store, grading: grade._Grading, request: object, pool: object) -> None:
+    correct = {each.digest for each in grading.submissions if each.files["raft/work.py"].startswith(b"100 ")}
     with store.transaction():
         for job in store.missing():
             if job.digest in correct or job.test.endswith("easy"):
