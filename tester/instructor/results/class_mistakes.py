@@ -18,7 +18,7 @@ from tester.course.runs.jobs_and_outcomes import Outcome
 from tester.course.runs.scores import SubmissionScore, TestScore
 from tester.engine.risks import earlier_rule
 from tester.instructor.lists.safe_text import plain
-from tester.instructor.results.similar_failures import kinds_of, verdict_of
+from tester.instructor.results.similar_failures import verdict_of
 from tester.judge.old_verdicts import OLD
 
 __all__ = ["FailedRun", "Mistake", "assignments", "mistakes"]
@@ -88,9 +88,8 @@ class Mistake:
 
 def _drawbacks(run: FailedRun) -> tuple[bool, bool, bool, float]:
     """Orders the candidates for an example, with the most important criterion first."""
-    is_first_of_its_kind = any(kind.failures[0] is run.outcome for kind in kinds_of(run.test))
     return (
-        not is_first_of_its_kind,  # only such a run is recorded, so that its report has the code
+        not run.outcome.is_recorded,  # the report would lack the code
         bool(earlier_rule(run.outcome.verdict)),  # the report would be about the later harm
         run.test.rule.is_secret,  # nobody in the audience could replay it
         run.outcome.virtual_s,
