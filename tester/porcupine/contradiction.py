@@ -19,7 +19,6 @@ from collections.abc import Sequence
 from dataclasses import replace
 
 from tester.porcupine.errors import ModelError
-from tester.porcupine.explain import named_in
 from tester.porcupine.linearization_info import LinearizationInfo
 from tester.porcupine.model import CheckResult, Contradiction, Model, NondeterministicModel, Operation
 from tester.porcupine.partition_check import PartitionCheck
@@ -66,15 +65,18 @@ def find_contradiction(
 
 
 def contradiction_of_the_culprit(
-    model: Model, info: LinearizationInfo, *, timeout: float = 10.0
+    model: Model, info: LinearizationInfo, partition: int, blamed: Sequence[int], *, timeout: float = 10.0
 ) -> Contradiction | None:
-    """Finds a contradiction that involves the operation which `info` blames. It need not be the earliest one."""
+    """Finds a contradiction that involves the culprit. It need not be the earliest one.
+
+    `blamed` has the indices in `partition` of the culprit, and then of the operations that are said to contradict it.
+    """
     earliest = find_contradiction(model, info, timeout=timeout)
-    if earliest is None or info.culprit is None or info.culprit[1] in earliest.operations:
+    if earliest is None or (earliest.partition == partition and blamed[0] in earliest.operations):
         return earliest
     with contextlib.suppress(OutOfTime, ModelError):
-        answers = _Answers(model, info.partitions[earliest.partition], TimeLimit(timeout))
-        return answers.contradiction(earliest.partition, answers.illegal_among(named_in(info.explanation or "")), 0)
+        answers = _Answers(model, info.partitions[partition], TimeLimit(timeout))
+        return answers.contradiction(partition, answers.illegal_among(blamed), 0)
     return None
 
 
@@ -106,9 +108,9 @@ class _Answers:
             legal, count, stride = count, min(count + stride, len(self._order)), stride * 4
         return self.fewest((), count, legal)
 
-    def illegal_among(self, named: Sequence[Operation]) -> list[int]:
+    def illegal_among(self, named: Sequence[int]) -> list[int]:
         """Returns the places of the `named` operations if their answers alone are illegal, and otherwise []."""
-        places = [place for place, index in enumerate(self._order) if self._operations[index] in named]
+        places = [place for place, index in enumerate(self._order) if index in named]
         return places if self._are_illegal(0, places) else []
 
     def fewest(self, places: Sequence[int], illegal: int, legal: int = -1) -> int:

@@ -13,14 +13,14 @@ from __future__ import annotations
 import os
 from collections.abc import Hashable, Iterator, Sequence
 from dataclasses import dataclass, field
-from typing import IO, Any, Literal
+from typing import IO, Any, Literal, NamedTuple
 
 from tester.porcupine.contradiction import Contradiction, find_contradiction
 from tester.porcupine.explain import explanation_in_seconds
 from tester.porcupine.linearization_info import LinearizationInfo
 from tester.porcupine.model import Model, NondeterministicModel, Operation, Time
 
-__all__ = ["visualize", "visualize_html"]
+__all__ = ["FailedTest", "history_html", "visualize", "visualize_html"]
 
 _MOST_PARTIALS = 200
 """The page shows at most this many partial linearizations of a partition, the longest ones. Each may be very long."""
@@ -30,6 +30,21 @@ _MOST_CHARACTERS = 600
 
 _EXACT_IN_JAVASCRIPT = 2**53
 """JavaScript numbers are exact integers only below this. If times are larger, the page counts from the first call."""
+
+
+class FailedTest(NamedTuple):
+    """The failure of the test that has made a history. The history may well be legal.
+
+    Attributes:
+        is_about_the_history: whether `verdict` explains why the history is illegal.
+        partition, blamed: the operations that the failure is about, as indices in that partition, the culprit first.
+    """
+
+    title: str
+    verdict: str
+    is_about_the_history: bool
+    partition: int = 0
+    blamed: Sequence[int] = ()
 
 
 def visualize(
@@ -67,14 +82,26 @@ def visualize_html(
     Raises:
         ValueError: a time is infinite, or `info` has an index without an operation.
     """
+    if isinstance(model, NondeterministicModel):
+        model = model.to_model()
+    found = find_contradiction(model, info) if contradiction == "find" else contradiction
+    return history_html(model, info, time_unit, found)
+
+
+def history_html(
+    model: Model,
+    info: LinearizationInfo,
+    time_unit: str,
+    contradiction: Contradiction | None,
+    failure: FailedTest | None = None,
+) -> str:
+    """Returns the page of `visualize_html`. With `failure`, that is its heading, and the page opens on its culprit."""
     from tester.base.pages.document import (  # imported here, so that the checker itself does not depend on it
         chart_page,
         source,
     )
 
-    if isinstance(model, NondeterministicModel):
-        model = model.to_model()
-    data = _data(model, info, time_unit, find_contradiction(model, info) if contradiction == "find" else contradiction)
+    data = _data(model, info, time_unit, contradiction) | {"failure": failure and failure._asdict()}
     body, css = source("tester.porcupine", "page.html"), source("tester.porcupine", "page.css")
     js = source("tester.porcupine", "layout.js", "drawing.js", "contradiction.js", "page.js")
     try:

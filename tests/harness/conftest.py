@@ -237,4 +237,4 @@ def open_in_browser(browser: Any, color_scheme: str) -> Iterator[Callable[..., A
     yield open_file
     page.close()
     assert complaints == []
-    assert requests == opened
+    assert set(requests) == set(opened)

@@ -14,6 +14,7 @@ import pytest
 __all__ = [
     "HOSTILE",
     "IN_LIGHT_AND_DARK",
+    "LAPTOP",
     "Page",
     "assert_loads_nothing",
     "chart_texts",
@@ -34,6 +35,8 @@ HOSTILE = {
 """Texts that a page must show as they are. The last one would hide the rest of the page."""
 
 IN_LIGHT_AND_DARK = pytest.mark.parametrize("color_scheme", ["light", "dark"])
+
+LAPTOP = {"width": 1366, "height": 768}
 
 
 class Page(HTMLParser):

@@ -7,6 +7,7 @@ A page is a single file that loads nothing. The scripts of a chart page form one
 
     numbers.js      searching in sorted arrays; numbers and durations as text
     elements.js     the page's data, elements, keys and buttons
+    address.js      keeps the reader's settings in the page's address
     canvas.js       colours, the theme, shapes and clipped text
     chart.js        lanes over a time axis: the view, the axis, names, the overview, the tooltip. Start reading here.
     labels.js       places the chart's texts, so that no two overlap

@@ -25,12 +25,16 @@ const systemIsDark = window.matchMedia("(prefers-color-scheme: dark)");
 const darkRules = [...document.styleSheets].flatMap((sheet) => [...sheet.cssRules])
   .filter((rule) => rule instanceof CSSMediaRule && rule.media.mediaText.includes("prefers-color-scheme"));
 
+function isDark() {
+  const { colorScheme } = document.documentElement.style;
+  return colorScheme ? colorScheme === "dark" : systemIsDark.matches;
+}
+
 /** Switches between light and dark, by rewriting the media query that holds the dark colours. */
 function toggleTheme() {
-  const { style } = document.documentElement;
-  const wasDark = style.colorScheme ? style.colorScheme === "dark" : systemIsDark.matches;
+  const wasDark = isDark();
   for (const rule of darkRules) rule.media.mediaText = wasDark ? "not all" : "all";
-  style.colorScheme = wasDark ? "light" : "dark";
+  document.documentElement.style.colorScheme = wasDark ? "light" : "dark";
   recolour();
 }
 

@@ -16,6 +16,7 @@ const overview = element("overview");
 const tip = element("tip");
 
 const AXIS = 28; // px
+const MORE_LANES = 22; // px, at the bottom, where the number of further lanes may cover a lane's name
 
 const view = {
   span: [0, 1], // the whole time range, in the page's unit of time
@@ -55,6 +56,7 @@ function startChart(given) {
   listenToChart();
   resizes.observe(chart);
   listen(systemIsDark, "change", recolour);
+  keepSwitchInAddress("dark", isDark, toggleTheme);
   document.documentElement.dataset.ready = "true";
 }
 
@@ -129,6 +131,7 @@ function show(from, to) {
   clampView();
   draw();
   page.onView();
+  writeAddressSoon();
 }
 
 const fit = () => show(...view.span);
@@ -149,7 +152,8 @@ function move(px, lanesPx = 0) {
 }
 
 function scrollToLane(lane) {
-  view.top = Math.max(Math.min(view.top, lane.top), AXIS + lane.top + lane.height - height);
+  const least = AXIS + lane.top + lane.height + MORE_LANES - height;
+  view.top = Math.min(Math.max(view.top, least), lane.top);
 }
 
 /** Scrolls to a time and a lane, and zooms in if something that lasts for `length` would be too small to read. */

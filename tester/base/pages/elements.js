@@ -28,6 +28,14 @@ function around(name, ...children) {
 /** Creates a <dl> from rows of [term, text, the text's class]. */
 const list = (rows) => around("dl", ...rows.flatMap(([term, ...text]) => [node("dt", term), node("dd", ...text)]));
 
+/** Scrolls `box` as little as shows `item`, if there is one. Unlike `scrollIntoView`, this never moves the page. */
+function scrollWithin(box, item) {
+  if (!item) return;
+  const [outer, inner] = [box.getBoundingClientRect(), item.getBoundingClientRect()];
+  const overhang = Math.max(0, Math.ceil(inner.bottom - outer.top - box.clientHeight));
+  box.scrollTop += Math.min(overhang, Math.floor(inner.top - outer.top));
+}
+
 let listening = new AbortController();
 
 /** Adds an event listener that `stopListening` can remove. */
@@ -46,11 +54,16 @@ function onClicks(actions) {
   for (const [id, action] of Object.entries(actions)) listen(element(id), "click", () => action());
 }
 
-/** Registers shortcuts, given as { key: handler }. They are off in fields and dialogs, and with Ctrl, Alt or Meta. */
+/** Whether a key may act as a shortcut. It may not in fields and dialogs, nor with Ctrl, Alt or Meta. */
+function isShortcut({ ctrlKey, metaKey, altKey, target }) {
+  if (ctrlKey || metaKey || altKey) return false;
+  return !target.matches("select, input:not([type=checkbox])") && !document.querySelector("dialog[open]");
+}
+
+/** Registers shortcuts, given as { key: handler }. */
 function onKeys(actions) {
   listen(document, "keydown", (event) => {
-    if (event.ctrlKey || event.metaKey || event.altKey || !actions[event.key]) return;
-    if (event.target.matches("select, input:not([type=checkbox])") || document.querySelector("dialog[open]")) return;
+    if (!actions[event.key] || !isShortcut(event)) return;
     event.preventDefault();
     actions[event.key](event);
   });

@@ -11,9 +11,9 @@ function letterOf(operation) {
   return place < 0 ? "" : `${markOf(place)} `;
 }
 
-/** Returns the range of the axis to show at first: the partition's contradiction, or else the whole history. */
+/** Returns the range of the axis to show at first: the partition's contradiction or culprit, or else the whole history. */
 function firstView(part) {
-  if (!data.contradiction || !part.accused.length) return view.span;
+  if (!(data.contradiction || blamedPartition) || !part.accused.length) return view.span;
   const from = Math.min(...part.accused.map((operation) => part.begin[operation]));
   const to = Math.max(...part.accused.map((operation) => part.shownEnd[operation]));
   const pad = (to - from) * (part.accused.length > 1 ? 0.4 : 3);
@@ -21,11 +21,10 @@ function firstView(part) {
 }
 
 function listContradiction() {
-  const { partition, operations, headline, proofs } = data.contradiction;
+  const { partition, operations, proofs } = data.contradiction;
   const part = data.partitions[partition];
   const ends = (operation) => [part.call[operation], part.return[operation] ?? Infinity];
   const times = [...new Set(operations.flatMap(ends))].sort((a, b) => a - b);
-  element("explanation").textContent = headline;
   element("contradiction").hidden = false;
   operations.forEach((operation, place) => {
     const [call, back] = ends(operation);
@@ -42,7 +41,8 @@ function listContradiction() {
     const name = `client ${part.clients[part.lane[operation]]}'s ${data.texts[part.text[operation]]}`;
     const when = data.contradiction.is_named ? "" : `between ${timeText(call, 0)} and ${timeText(back, 0)}, `;
     const proof = `: ${when}${data.texts[proofs[place]]}`;
-    element("contradiction").append(around("li", track, around("p", node("strong", name), proof)));
+    const remark = part === blamedPartition && operation === data.failure.blamed[0] ? " (the culprit)" : "";
+    element("contradiction").append(around("li", track, around("p", node("strong", name + remark), proof)));
   });
 }
 

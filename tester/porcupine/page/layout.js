@@ -10,6 +10,9 @@ const BAR = 24; // px, the height of an operation's bar
 const GUTTER_MOST = 120; // px, the width of the clients' names on the left
 const VERDICTS = { ok: "✓", illegal: "✗", unknown: "?" };
 
+/** The partition with the operations that a failed test is about, or null. */
+const blamedPartition = data.failure?.blamed.length ? data.partitions[data.failure.partition] : null;
+
 const state = {
   part: null, // the partition, laid out
   order: null, // the linearization that is drawn
@@ -37,9 +40,12 @@ function laidOut(partition) {
   const part = { ...partition, count, orders: orders(partition), lanes: partition.clients.map(() => []) };
   const { contradiction } = data;
   const isHere = contradiction && data.partitions[contradiction.partition] === partition;
-  part.accused = isHere ? contradiction.operations : partition.culprit === null ? [] : [partition.culprit];
-  part.culprit = part.accused.at(-1) ?? null;
-  if (isHere && part.clients.length > LANES_IN_VIEW) { // the lanes of the contradiction come first
+  const blamed = partition === blamedPartition ? data.failure.blamed : [];
+  // The checker's own culprit counts only if no test has blamed another.
+  const stuck = blamedPartition || partition.culprit === null ? [] : [partition.culprit];
+  part.accused = isHere ? contradiction.operations : [...blamed, ...stuck];
+  part.culprit = blamed[0] ?? part.accused.at(-1) ?? null;
+  if ((isHere || blamed.length) && part.clients.length > LANES_IN_VIEW) { // the lanes of the accused come first
     const sorted = [...new Set([...part.accused.map((operation) => part.lane[operation]), ...part.clients.keys()])];
     const places = new Map(sorted.map((lane, place) => [lane, place]));
     part.clients = sorted.map((lane) => partition.clients[lane]);

@@ -69,6 +69,9 @@ function operationAt(px, py) {
   return best;
 }
 
+// A result that fails the test at once does not enter the history.
+const NEVER = data.failure ? "never, or with a result that failed the test" : "never";
+
 function tipParts(operation) {
   const { part, order } = state;
   const place = order ? order.place[operation] : -1;
@@ -78,7 +81,7 @@ function tipParts(operation) {
   const rows = [
     ["client", part.clients[part.lane[operation]]],
     ["called", timeText(call, 0)],
-    ["returned", back === null ? "never" : `${timeText(back, 0)}, after ${timeText(back - call, 0)}`],
+    ["returned", back === null ? NEVER : `${timeText(back, 0)}, after ${timeText(back - call, 0)}`],
   ];
   if (place >= 0) {
     rows.push(["in the order", `${place + 1} of ${order.placed.length}`]);
@@ -88,7 +91,9 @@ function tipParts(operation) {
     rows.push(["in the order", isOptional ? "nowhere: it may not have taken effect" : "nowhere"]);
     if (isRefused) rows.push(["state there", stateAfter(order.placed.length)]);
   }
-  const note = part.accused.includes(operation) ? "✗ part of the contradiction: see the top of the page"
+  const role = blamedPartition && operation === part.culprit ? "the culprit"
+    : data.contradiction || !blamedPartition ? "part of the contradiction" : "involved in the failure";
+  const note = part.accused.includes(operation) ? `✗ ${role}: see the top of the page`
     : isRefused && "✗ could come next in time, but its result is impossible in that state";
   return [node("strong", data.texts[part.text[operation]]), list(rows), ...(note ? [node("p", note, "bad")] : [])];
 }
@@ -190,10 +195,49 @@ const OTHERWISE = {
   illegal: "There is no order of all operations in which their results are right.",
   unknown: "The check ended before it had found an order of all operations.",
 };
-element("verdict").textContent = `${VERDICTS[verdict]} ${HEADLINES[verdict]}`;
-element("verdict").className = verdict;
-element("explanation").textContent = data.explanation || OTHERWISE[verdict];
-document.title = `${HEADLINES[verdict]}: ${count} operations`;
+
+/** A failed test is the heading, whatever the checker says about its history. */
+function showFailure({ title, verdict: text, is_about_the_history: isExplained }) {
+  document.title = `${title}: the clients' history`;
+  Object.assign(element("verdict"), { textContent: `✗ ${title} failed`, className: "illegal" });
+  Object.assign(element("failure"), { textContent: text, hidden: false });
+  const why = data.contradiction?.headline ?? (isExplained ? "" : data.explanation);
+  const findings = {
+    ok: `The history itself is ${data.property}, so the test failed for another reason.`,
+    illegal: `The history is not ${data.property}. ${why}`,
+    unknown: OTHERWISE.unknown,
+  };
+  element("explanation").textContent = findings[verdict];
+  if (!data.contradiction) element("accused").textContent = "involved in the failure";
+}
+
+function keepSettings() {
+  const select = element("partition");
+  keepInAddress("partition", () => select.value, (text) => {
+    if (!(Number(text) in data.partitions)) return;
+    select.value = Number(text);
+    showPartition(Number(text));
+  });
+  keepSwitchInAddress("even-steps", () => !state.byTime, CHART.keys.t);
+  keepInAddress("order", () => String(state.keptOrder), (text) => {
+    state.keptOrder = state.part.orders[Number(text)] ? Number(text) : -1;
+    chooseOrder();
+  });
+  keepInAddress("operation", () => String(state.kept), (text) => keep(Number(text) in state.part.lane ? Number(text) : -1));
+  keepInAddress("view", () => [view.from, view.to].join(), (text) => {
+    const [from, to] = text.split(",").map(Number);
+    if (Number.isFinite(to - from) && from < to) show(from, to);
+  });
+}
+
+if (data.failure) {
+  showFailure(data.failure);
+} else {
+  element("verdict").textContent = `${VERDICTS[verdict]} ${HEADLINES[verdict]}`;
+  element("verdict").className = verdict;
+  element("explanation").textContent = data.contradiction?.headline || data.explanation || OTHERWISE[verdict];
+  document.title = `${HEADLINES[verdict]}: ${count} operations`;
+}
 
 if (!data.partitions.length || !count) {
   element("explanation").textContent = "The history has no operations.";
@@ -209,6 +253,8 @@ if (!data.partitions.length || !count) {
   }));
   element("partition-label").hidden = data.partitions.length < 2;
   if (data.contradiction) listContradiction();
-  showPartition(numbers[0]);
+  element("partition").value = blamedPartition ? data.failure.partition : numbers[0];
+  showPartition(Number(element("partition").value));
   startChart(CHART);
+  keepSettings();
 }

@@ -5,8 +5,7 @@ from __future__ import annotations
 from msgspec.structs import replace
 
 from tester.engine.risks import earlier_sentence
-from tester.porcupine.contradiction import contradiction_of_the_culprit
-from tester.porcupine.visualize import visualize_html
+from tester.report.failures.history_page import history_page
 from tester.report.failures.report import Report
 from tester.report.timeline.html_page import page_html
 from tester.report.timeline.page_cause import PageCause
@@ -27,8 +26,7 @@ def pages_of(report: Report, title: str | None = None) -> dict[str, bytes]:
     pages = {}
     if report.history is not None:
         with report.omissions.guard("history.html"):
-            contradiction = contradiction_of_the_culprit(*report.history)
-            pages["history.html"] = visualize_html(*report.history, time_unit="ns", contradiction=contradiction)
+            pages["history.html"] = history_page(report)
     with report.omissions.guard("timeline.html"):
         pages["timeline.html"] = report_page(report, title, has_history_page="history.html" in pages)
     return {name: page.encode("utf-8", "replace") for name, page in pages.items()}

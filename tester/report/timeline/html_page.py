@@ -62,6 +62,7 @@ _SCRIPTS = (
     "code.js",
     "search.js",
     "story.js",
+    "link.js",
     "page.js",
 )
 """The scripts that show one run, in their order. Together they are the body of `showRun(data)`."""
@@ -91,7 +92,7 @@ def page_html(
             verdict and `cause` name.
         facts: more about the run, such as its seed and the command that replays it.
         operations_verdict: the model, and the checker's result for the clerks' operations. The page then shows the
-            order in which they took effect, or the operation that has no place in any order.
+            order in which they took effect.
         cause: the story, chain, findings, data races and clues.
         recording: the fields and lines of the code under test.
         picture: is shown below the story.
@@ -104,8 +105,7 @@ def page_html(
     if names.legend:  # the chart and its search have the ids themselves
         facts = {**facts, "names": names.legend}
     verdict_at = None if verdict is None else min(time_of_failure(verdict) or trace.end, trace.end)
-    named = frozenset(verdict.events if verdict else ())
-    data = data_of(trace, verdict_at=verdict_at, named=named, operations_verdict=operations_verdict)
+    data = data_of(trace, verdict_at=verdict_at, verdict=verdict, operations_verdict=operations_verdict)
     data |= {"cause": cause_of(cause, verdict, recording), "code": code_of(recording, data["hosts"])}
     data["is_about_saves"] = verdict is not None and verdict.breaks(*OF_SAVES)
     data["disputed"] = verdict and {"index": verdict.index}

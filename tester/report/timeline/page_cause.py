@@ -68,10 +68,12 @@ def cause_of(cause: PageCause, verdict: Verdict | None, recording: Recording | N
     source files that the stops refer to.
     """
     stops = _Stops(recording or Recording())
+    marked_sites = cause.story.marked_sites if cause.story else {}
     return {
+        "blamed_host": verdict.hosts[0] if verdict and verdict.hosts else "",
         "named": verdict.events if verdict else (),
         "marked": [*(event for finding in cause.findings for event in finding.events), *cause.marked],
-        "chain": [stops.link(number, link) for number, link in cause.numbered_chain()],
+        "chain": [stops.link(number, link, marked_sites.get(number, "")) for number, link in cause.numbered_chain()],
         "findings": [stops.finding(finding) for finding in cause.findings],
         "races": [stops.race(race) for race in cause.races],
         "best_remark": cause.best_remark,
@@ -85,9 +87,11 @@ class _Stops:
         self._lines = SourceLines(recording.sources)
         self.sources: dict[str, str] = {}
 
-    def link(self, number: int, link: Link) -> dict[str, Any]:
+    def link(self, number: int, link: Link, marked_site: str) -> dict[str, Any]:
         stop = self._stop(link.host, link.at, link.function, link.text, link.lines)
-        return stop | {"event": link.event, "number": number}
+        # A traceback has no marked site, and ends with the line that raised.
+        marked_place = link.place_of(marked_site) if number else len(link.lines) - 1
+        return stop | {"event": link.event, "number": number, "marked": marked_place}
 
     def finding(self, finding: Finding) -> dict[str, Any]:
         return {"text": finding.text, "stops": [self._origin(origin) for origin in finding.origins if origin.stack]}

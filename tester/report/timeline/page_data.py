@@ -10,18 +10,20 @@ columns `took` and `end_order` hold the difference from the start of the same ro
 from __future__ import annotations
 
 import dataclasses
-from collections.abc import Collection, Iterable, Sequence
+from collections.abc import Iterable, Sequence
 from itertools import pairwise
 from typing import Any, Final
 
 from labrpc import SHARDS
 from labrpc.base.host_names import host_order, host_title, is_clerk
+from labrpc.base.verdict import Verdict
 from tester.base.text import shortened
 from tester.judge.trace.message_text import KINDS, call_text, fields_of, kind_of, label_of, loss_text, words
 from tester.judge.trace.run_elements import Band, Call, Message, RunTrace
 from tester.porcupine.linearization_info import LinearizationInfo
 from tester.porcupine.model import Model, NondeterministicModel
 from tester.report.causes.lock_holds import holds_of
+from tester.report.culprit import blamed_calls
 from tester.report.timeline.page_linearization import order_of
 from tester.report.timeline.page_states import log_changes, role_bars
 
@@ -37,19 +39,20 @@ def data_of(
     trace: RunTrace,
     *,
     verdict_at: int | None = None,
-    named: Collection[int] = (),
+    verdict: Verdict | None = None,
     operations_verdict: tuple[Model | NondeterministicModel, LinearizationInfo] | None = None,
 ) -> dict[str, Any]:
     """Returns the page's data, ready for JSON.
 
     Args:
         verdict_at: the time of the failure in ns, or None if the run passed. The page opens just before it.
-        named: the events that the verdict names, as numbers in the journal.
-        operations_verdict: as in `page_html`.
+        verdict, operations_verdict: as in `page_html`.
     """
     columns = _Columns(trace)
     calls = sorted(trace.calls, key=lambda call: call.start)
     bands = trace.bands if trace.gap is None else [*trace.bands, trace.gap]
+    numbers = {id(call): number for number, call in enumerate(calls)}
+    blamed = blamed_calls(trace, verdict, operations_verdict[1] if operations_verdict else None)
     return {
         "hosts": columns.hosts,
         "titles": [host_title(host) for host in columns.hosts],
@@ -74,7 +77,7 @@ def data_of(
         "logs": columns.logs(),
         "bands": [columns.band(band) for band in sorted(bands, key=lambda band: band.start)],
         "order": None if operations_verdict is None else order_of(*operations_verdict, calls, trace.end),
-        "named": [n for n, call in enumerate(calls) if call.order in named or call.end_order in named],
+        "named": [numbers[id(call)] for call in blamed],  # the culprit is the first
         "shapes": columns.shapes.all,
         "bodies": columns.bodies.all,
         "texts": columns.texts.all,

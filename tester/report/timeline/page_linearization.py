@@ -37,7 +37,6 @@ def order_of(
         model = model.to_model()
     finder, numbers = CallFinder(calls), {id(call): number for number, call in enumerate(calls)}
     columns: dict[str, list[Any]] = {name: [] for name in ("call", "place", "of", "deadline", "state", "partition")}
-    culprit = None
     for partition, operations in enumerate(info.partitions):
         found = info.partial_linearizations[partition] if partition < len(info.partial_linearizations) else []
         order = found[0] if found else []
@@ -48,8 +47,6 @@ def order_of(
             if call is None:
                 continue
             place = places.get(index, -1)
-            if info.culprit == (partition, index):
-                culprit = call
             columns["call"].append(call)
             columns["place"].append(place + 1)
             columns["of"].append(len(order))
@@ -58,7 +55,6 @@ def order_of(
             columns["partition"].append(partition)
     return {
         "explanation": explanation_in_seconds(info),
-        "culprit": culprit,
         "partitions": [_name(operations, number) for number, operations in enumerate(info.partitions)],
         **columns,
     }

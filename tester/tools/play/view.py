@@ -35,7 +35,7 @@ def view_of(session: Session) -> dict[str, Any]:
     if verdict:
         case = Case(trace, verdict)
         causes = find_causes(case, clues_of(case, cluster.protocol) if trace.is_whole else [], recorder)
-    run = data_of(trace, verdict_at=now if verdict else None, named=verdict.events if verdict else ())
+    run = data_of(trace, verdict_at=now if verdict else None, verdict=verdict)
     margin = max(now - trace.begin, 10**6) // 50
     run |= {
         "is_live": True,

@@ -57,6 +57,6 @@ function showVerdict() {
   const narrow = clamp((width - gutter) / 800, 0.35, 1);
   const [least, most] = view.knots ? AT_FIRST.map((size) => size * narrow) : [SECOND / 200, SECOND];
   const size = Math.max(least, end - start || most * 0.45);
-  for (const host of [...markedHosts].reverse()) if (laneOf[host]) scrollToLane(laneOf[host]);
+  keepInView(...guiltyHosts);
   return showPlaces(end - size * 1.15, end + size * 0.2);
 }

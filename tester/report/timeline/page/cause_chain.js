@@ -18,14 +18,15 @@ function goToStop(stop) {
   if (!stop) return;
   chosenStop = stop;
   state.kept = state.hovered = state.field = null;
-  state.lane = hosts.indexOf(stop.host);
+  choose(hosts.indexOf(stop.host));
   hideTip();
   showChart();
   showDetails();
   document.body.classList.remove("no-insides");
   moveCursor(stop.at ?? state.cursor);
   const mark = marks.find((other) => other.links.includes(stop));
-  reveal(mark?.at ?? state.cursor, laneOf[mark?.host ?? state.lane]);
+  keepInView(state.lane, ...(mark ? hostsOf(mark) : []));
+  reveal(mark?.at ?? state.cursor);
   if (!cause.chain.includes(stop)) element("code-section").scrollIntoView({ block: "nearest" });
 }
 

@@ -45,6 +45,10 @@ const marks = (() => {
 
 const hostsOf = ({ host, message }) => (message < 0 ? [host] : [host, messages.from[message], messages.to[message]]);
 const markedHosts = new Set(marks.flatMap(hostsOf));
+/** The most important first. If a verdict begins with a clerk, the first call is that of the server that answered it. */
+const guiltyHosts = [
+  ...[hosts.indexOf(cause.blamed_host)].filter(isServer), hosts.indexOf(cause.chain[0]?.host), ...markedHosts,
+];
 const markedEvents = new Set(marks.map((mark) => mark.event));
 const markedMessages = new Set(marks.map((mark) => mark.message).filter((message) => message >= 0));
 

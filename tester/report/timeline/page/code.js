@@ -136,7 +136,10 @@ function showStop(stop) {
     if (line.file in sources) row.firstChild.replaceChildren(choice(line.first, () => showSource(line)));
     return row;
   }));
+  const markedLine = element("code").children[stop.marked];
+  markedLine?.classList.add("marked");
   element("code").scrollTop = 0;
+  scrollWithin(element("code"), markedLine);
 }
 
 const SOURCE_AROUND = 40; // lines

@@ -117,17 +117,17 @@ function goTo(event) {
   state.hovered = state.field = null;
   const span = { message: [messages.sent, messages.end], interval: [intervals.start, intervals.end] }[thing.type];
   const length = span ? span[1][thing.row] - span[0][thing.row] : 0;
-  reveal(state.cursor, laneOf[events.host[event]], length);
+  keepInView(events.host[event]);
+  reveal(state.cursor, null, length);
   showPanel();
   requestAnimationFrame(() => requestAnimationFrame(() => state.event === event && showKept())); // after it is drawn
 }
 
-/** Goes to the call of the operation that has no place in any order, if there is one. */
+/** Goes to the call of the operation that is blamed, if there is one. */
 function showCulprit() {
-  if (!order || order.culprit === null) return;
-  for (let event = 0; event < events.count; event++) {
-    if (events.type[event] === CALLED && events.row[event] === order.culprit) return void goTo(event);
-  }
+  if (culprit === null) return;
+  showLane(calls.host[culprit]);
+  goTo(events.type.findIndex((type, event) => type === CALLED && events.row[event] === culprit));
 }
 
 /** Moves the cursor to a time, and deselects the event. */
@@ -136,5 +136,4 @@ function moveCursor(time) {
   state.event = -1;
   showPanel();
   draw();
-  writeLink();
 }

@@ -1,6 +1,7 @@
 // Draws clerks' operations as bars. If their history was checked, it also marks where each took effect.
 
-const named = new Set(data.named); // the calls that the verdict names
+const named = new Set(data.named); // the operations that the failure is about
+const culprit = data.named[0] ?? null;
 
 const crashedAt = new Map([...notes.kind.keys()].filter((note) => NOTE_KINDS[notes.kind[note]] === "crash"
   && !isServer(notes.host[note])).map((note) => [notes.host[note], notes.at[note]]));
@@ -26,20 +27,20 @@ function drawOperations(c, lane) {
 }
 
 function lookOf(call) {
-  if (order && order.culprit === call) return LOOKS.culprit;
+  if (call === culprit) return LOOKS.culprit;
   const look = order && !order.place[orderRow[call]] ? LOOKS.rest : LOOKS.placed;
   return named.has(call) ? { ...look, edge: "bad", dash: [], isStrong: true } : look;
 }
 
 /** Draws an operation's text in its bar, running on until the next bar. The culprit's may go left of its bar. */
 function drawOperationText(c, call, [left, right, follows], top, look) {
-  const culprit = look === LOOKS.culprit;
+  const isCulprit = look === LOOKS.culprit;
   const room = clamp(follows - 4, right, right + 240) - left - 10;
-  if (!culprit && room <= 14) return;
-  setText(c, colours[look.text], 11.5, culprit ? 700 : 400);
-  const text = `${culprit ? look.symbol : ""}${callText(call).slice(0, 160)}`;
+  if (!isCulprit && room <= 14) return;
+  setText(c, colours[look.text], 11.5, isCulprit ? 700 : 400);
+  const text = `${isCulprit ? look.symbol : ""}${callText(call).slice(0, 160)}`;
   const needed = Math.min(textWidth(c, text) + 1, left - 8 - gutter);
-  const [from, to] = culprit && needed > room ? [left - 6 - needed, left - 6] : [left + 5, left + 5 + room];
+  const [from, to] = isCulprit && needed > room ? [left - 6 - needed, left - 6] : [left + 5, left + 5 + room];
   labelBetween(c, text, from, to, top + BAR / 2, { rank: look.isStrong ? RANK.strong : RANK.plain });
 }
 

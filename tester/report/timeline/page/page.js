@@ -1,4 +1,4 @@
-// Handles the pointer, keys, buttons and the URL, and starts the page.
+// Handles the pointer, keys and buttons, and starts the page.
 
 // -------------------------------------------------------------- pointer
 
@@ -15,7 +15,7 @@ function click(px, py) {
   if (labelledAt(px, py)) return void goToMark(labelledAt(px, py));
   state.kept = thingInLanesAt(px, py);
   if (state.kept && state.kept.type === "role") state.kept = null;
-  if (lane && lane.host >= 0) state.lane = lane.host;
+  if (lane && lane.host >= 0) choose(lane.host);
   state.field = null;
   moveCursor(timeAt(px));
 }
@@ -51,7 +51,7 @@ function chooseNext(by) {
   const at = all.indexOf(state.lane);
   const host = at < 0 ? all[by > 0 ? 0 : all.length - 1] : all[clamp(at + by, 0, all.length - 1)];
   choose(host);
-  reveal(clamp(state.cursor, view.from, view.to), laneOf[host]);
+  reveal(clamp(state.cursor, view.from, view.to));
 }
 
 function clearSelection() {
@@ -118,7 +118,7 @@ listen(element("search"), "keydown", inSearch);
 listen(element("filters"), "click", ({ target }) => {
   if (target.closest("button")) toggle(target.closest("button").dataset.filter);
 });
-listen(element("lane-list"), "change", ({ target }) => toggleLane(target));
+listen(element("lane-list"), "change", ({ target }) => showLane(hosts.indexOf(target.dataset.host), target.checked));
 onClicks({
   axis: toggleAxis,
   details: showDetails,
@@ -131,56 +131,11 @@ onClicks({
   "panel-toggle": togglePanel,
   "help-open": KEYS["?"],
 });
-element("go-culprit").hidden = !order || order.culprit === null;
+element("go-culprit").hidden = culprit === null;
 element("go-verdict").hidden = data.verdict_at === null;
 listen(document, "pointerdown", (event) => {
   if (!element("lanes").contains(event.target)) element("lanes").open = false;
 });
-
-// -------------------------------------------------------------- the address
-
-let written = "";
-let writing = 0;
-function writeLink() {
-  if (data.is_live) return;
-  clearTimeout(writing);
-  writing = setTimeout(() => {
-    // An address that names a place opens the chart.
-    if (isStoryShown()) return void history.replaceState(null, "", (written = location.href.split("#")[0]));
-    const parts = [`t=${tidy(seconds(state.cursor))}`];
-    if (state.lane >= 0) parts.push(`server=${hosts[state.lane]}`.replace(/^server=c(?=\d+$)/, "clerk="));
-    if (state.byEvents) parts.push("axis=events");
-    const size = state.byEvents ? 1e4 : view.to - view.from;
-    parts.push(`from=${tidy(seconds(view.from, size / 1e4))}`, `to=${tidy(seconds(view.to, size / 1e4))}`);
-    written = `#${parts.join("&")}`;
-    history.replaceState(null, "", written);
-  }, 150);
-}
-
-/** Goes to the place that the URL's fragment names. Returns false if it names none. */
-function followLink() {
-  const link = new URLSearchParams(location.hash.slice(1));
-  const number = (name) => {
-    const value = Number.parseFloat(link.get(name));
-    return Number.isFinite(value) ? Math.round(value * SECOND) : null;
-  };
-  const time = number("t");
-  const [from, to] = [number("from"), number("to")];
-  if (time === null && from === null && !link.has("server") && !link.has("clerk")) return false;
-  showChart();
-  const host = link.has("server") ? link.get("server") : link.has("clerk") ? `c${link.get("clerk")}` : "";
-  state.lane = hosts.indexOf(host);
-  state.kept = null;
-  if (time !== null || from !== null) state.byEvents = link.get("axis") === "events";
-  spaceAxis();
-  if (from !== null && to !== null && to > from) [view.from, view.to] = [from, to];
-  else if (time !== null) [view.from, view.to] = [time - SECOND / 10, time + SECOND / 10];
-  else showVerdict();
-  moveCursor(time ?? data.verdict_at ?? 0);
-  reveal((view.from + view.to) / 2, laneOf[state.lane]);
-  return true;
-}
-listen(window, "hashchange", () => location.hash !== written && followLink());
 
 // -------------------------------------------------------------- the start
 
@@ -194,7 +149,8 @@ function buildSigns() {
   if (marks.length) lines.push(["○", "red: part of the verdict; blue: a call that led to the failure; amber: a finding or clue"]);
   if (locks.host.length) lines.push(["▬", "green: a clerk holds a lock; red: two hold it at the same time"]);
   if (data.holdings.length) lines.push(["▬", "a row for each shard; green: the group serves it; yellow: frozen"]);
-  if (order) lines.push(["•", "an operation takes effect"], ["✗", "the operation with an impossible result"]);
+  if (order) lines.push(["•", "an operation takes effect"]);
+  if (culprit !== null) lines.push(["✗", "the culprit, which is the operation that is blamed for the failure"]);
   for (const [sign, text] of lines) element("signs").append(node("dt", sign), node("dd", text));
 }
 
@@ -223,12 +179,12 @@ startChart({
   overviewTitle: "whole run",
   glance: SECOND,
   anchor: () => state.cursor,
-  onView: writeLink,
   onPoint: point,
   onClick: click,
   onLeave: leave,
   keys: KEYS,
 });
+keepSettings();
 const isAtLink = !data.is_live && followLink();
 if (data.is_live ? data.verdict_at !== null : !isAtLink) showVerdict();
 if (hasStory && !isAtLink) openStory();

@@ -115,7 +115,8 @@ function printedItems() {
     item.addEventListener("click", () => {
       state.kept = thing;
       moveCursor(time);
-      reveal(state.cursor, laneOf[thing.host]);
+      keepInView(thing.host);
+      reveal(state.cursor);
     });
     return item;
   });
@@ -150,9 +151,10 @@ function fillPanel() {
 
 /** Selects a host's lane, or none for -1. */
 function choose(host) {
+  showLane(host);
+  keepInView(host);
   state.lane = host;
   state.event = -1;
   showPanel();
   draw();
-  writeLink();
 }

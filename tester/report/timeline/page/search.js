@@ -75,8 +75,12 @@ function buildLaneList() {
   }));
 }
 
-function toggleLane({ checked, dataset }) {
-  hiddenHosts[checked ? "delete" : "add"](hosts.indexOf(dataset.host));
+/** Shows or hides a lane. A hidden lane is never the selected one, because it has no events to step through. */
+function showLane(host, isWanted = true) {
+  if (host < 0 || hiddenHosts.has(host) !== isWanted) return;
+  hiddenHosts[isWanted ? "delete" : "add"](host);
+  element("lane-list").querySelectorAll("input")[host].checked = isWanted;
+  if (!isWanted && state.lane === host) state.lane = -1;
   filtered();
 }
 

@@ -16,7 +16,6 @@ function switchView(isStory) {
   element("show-chart").setAttribute("aria-pressed", String(!isStory));
   // The focus would otherwise be lost with the hidden view.
   if (hadFocus) (isStory ? element("diagram") : chart)?.focus({ preventScroll: true });
-  writeLink();
 }
 
 function showStory() {
@@ -60,6 +59,7 @@ function markCall(number) {
     const button = owner.querySelector(".label") ?? owner;
     button.setAttribute("aria-pressed", String(Number(owner.dataset.call) === number));
   }
+  scrollWithin(element("calls"), storyView.querySelector(`[data-number="${number}"] .marked`));
 }
 
 /** Shows a link's code in whichever view is open. */
@@ -84,7 +84,8 @@ function goToMoment({ at: time, order: number, host }) {
   if (event >= 0 && events.at[event] === Number(time)) return void goTo(event);
   state.kept = state.hovered = state.field = null;
   moveCursor(Number(time));
-  reveal(state.cursor, laneOf[hosts.indexOf(host)]);
+  keepInView(hosts.indexOf(host));
+  reveal(state.cursor);
 }
 
 listen(storyView, "click", ({ target }) => {

@@ -167,6 +167,7 @@ function callParts(call) {
     ["returned", end === Infinity ? "never" : `${at(end)}, after ${lengthText(end - calls.start[call])}`],
   ];
   const parts = [node("strong", callText(call)), list(rows)];
+  if (call === culprit) parts.push(node("p", "✗ the culprit: see the top of the page", "bad"));
   if (row < 0) return parts;
   const several = order.partitions.length > 1 ? ` of ${order.partitions[order.partition[row]]}` : "";
   const more = order.place[row]
@@ -178,7 +179,6 @@ function callParts(call) {
     : [["in the order", end === Infinity && !order.explanation ? "nowhere: it may not have taken effect"
       : `nowhere: the longest possible order has ${order.of[row]} operations${several}`]];
   parts[1].append(...list(more).childNodes);
-  if (order.culprit === call) parts.push(node("p", `✗ the culprit: ${order.explanation}`, "bad"));
   return parts;
 }
 

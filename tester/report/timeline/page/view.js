@@ -54,6 +54,22 @@ let laneOf = []; // host -> its lane; each lane has a `host`, -1 for the network
 let groupBands = []; // above the lanes of each group of servers
 const hasLog = data.logs.log.some(Boolean);
 
+let wantedHosts = [];
+let scrolledForHeight = null;
+
+/** Scrolls to the lanes of `wanted`, and does so again whenever the chart's height changes. The first one wins. */
+function keepInView(...wanted) {
+  wantedHosts = wanted;
+  scrolledForHeight = null;
+  draw();
+}
+
+function scrollToWantedLanes() {
+  if (!chart.clientHeight || scrolledForHeight === height) return;
+  scrolledForHeight = height;
+  for (const host of [...wantedHosts].reverse()) if (laneOf[host]) scrollToLane(laneOf[host]);
+}
+
 function layOut() {
   height -= calloutRoom();
   lanes = [];
@@ -88,6 +104,7 @@ function layOut() {
   }
   for (const host of clerks) add(host, CLERK + intervalRoom(host) + lockRoom(host));
   if (marks.length) height = Math.min(height, AXIS + top); // the callouts follow the last lane
+  scrollToWantedLanes();
 }
 
 /** Returns the y at which a message between `host` and `other` meets the bar of `host`, or null if that is hidden. */

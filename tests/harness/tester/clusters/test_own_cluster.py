@@ -23,7 +23,7 @@ from tester.report.failures.evidence import Evidence
 from tester.report.failures.folder import write_run
 from tester.report.failures.report import Report
 from tester.report.failures.report_text import report_text
-from tester.report.timeline.page_linearization import order_of
+from tester.report.timeline.page_data import data_of
 from tests.harness.docs.documents import DOCS, ROOT, run
 from tests.harness.report_reading import fact
 from tests.harness.tester.report.story.made_up_runs import told
@@ -352,10 +352,10 @@ def test_operations_that_take_no_time_keep_their_order(shop, build, start):
     stale = evidence.trace.calls[4]
     assert len({(call.start, call.end) for call in evidence.trace.calls}) == 1
     assert (evidence.verdict.blamed_event, evidence.verdict.facts["called_ns"]) == (stale.end_order, stale.start)
-    page = order_of(*Report.of(evidence).history, evidence.trace.calls, 0)
-    assert page["culprit"] == 4
+    page = data_of(evidence.trace, operations_verdict=Report.of(evidence).history)
+    assert page["named"][0] == 4
     assert f"called at {start}" in evidence.verdict.text
-    assert f"called at {start}" in page["explanation"]
+    assert f"called at {start}" in page["order"]["explanation"]
 
 
 def test_operations_that_overlap_within_one_instant_are_concurrent(shop, build):

@@ -165,14 +165,14 @@ def test_the_order_of_the_operations_is_in_it():
     assert order["place"][0] == 1
     assert order["deadline"] == [180 * MS, 250 * MS]
     assert order["partitions"] == ["key 'x'"]
-    assert order["culprit"] is None
 
 
 def test_the_culprit_and_the_explanation_are_in_it_with_times_as_the_page_gives_them():
     unwritten = Operation("c0", KvInput("get", "x"), 240 * MS, KvOutput("OK", "7", 3), 250 * MS)
     info = check_operations_verbose(kv_model(), [OPERATIONS[0], unwritten])[1]
-    order = data_of(page_html(read(journal()), title="a run", operations_verdict=(kv_model(), info)))["order"]
-    assert order["culprit"] == 2
+    data = data_of(page_html(read(journal()), title="a run", operations_verdict=(kv_model(), info)))
+    order = data["order"]
+    assert data["named"][0] == 2
     assert order["place"] == [1, 0]
     assert order["explanation"]
     assert "called at 0.240 s, returned at 0.250 s" in order["explanation"]

@@ -22,14 +22,13 @@ from tester.report.timeline.page_story import MOST_COLUMNS
 from tests.harness.audit.failures import CATCHES, failure_of
 from tests.harness.journals import MS
 from tests.harness.own_pytest import run_tester
-from tests.harness.pages import HOSTILE, IN_LIGHT_AND_DARK, ChartText, assert_loads_nothing, overlaps, settle
+from tests.harness.pages import HOSTILE, IN_LIGHT_AND_DARK, LAPTOP, ChartText, assert_loads_nothing, overlaps, settle
 from tests.harness.released.releases import WITH_SAMPLES, unpack
 from tests.harness.solutions import plant_mutant
 from tests.harness.tester.report.timeline.runs_for_pages import journal
 
 pytestmark = pytest.mark.slow
 
-LAPTOP = {"width": 1366, "height": 768}
 VOTE = 9
 """The number of server 0's vote in `journal()`."""
 LONG = "a label that is much longer than the room between two lanes, " + "x" * 70

@@ -1,0 +1,41 @@
+"""Says which of the clerks' operations a failure is about. Reports and pages ask here, so that they name the same one.
+
+The verdict decides. The checker has a culprit of its own, but that is only the point at which its search got stuck: for
+a stale get, it may be the correct put that the get has missed.
+"""
+
+from __future__ import annotations
+
+from labrpc.base.host_names import is_clerk
+from labrpc.base.verdict import Verdict
+from tester.judge.history_clock import CallFinder
+from tester.judge.trace.run_elements import Call, RunTrace
+from tester.porcupine.explain import named_in
+from tester.porcupine.linearization_info import LinearizationInfo
+
+__all__ = ["blamed_calls"]
+
+
+def blamed_calls(trace: RunTrace, verdict: Verdict | None, info: LinearizationInfo | None = None) -> list[Call]:
+    """Returns the clerks' operations that `verdict` names, the culprit first.
+
+    If it names none, returns those that explain why the checked history `info` is illegal, if it is.
+    """
+    if verdict is not None and (calls := _named_by(verdict, trace)):
+        return calls
+    if info is None or info.culprit is None:
+        return []
+    partition, index = info.culprit
+    operations = named_in(info.explanation or "") or [info.partitions[partition][index]]
+    return [call for call in map(CallFinder(trace.calls).call_of, operations) if call is not None]
+
+
+def _named_by(verdict: Verdict, trace: RunTrace) -> list[Call]:
+    events = set(verdict.events)
+    calls = [call for call in trace.calls if is_clerk(call.host) and (call.order in events or call.end_order in events)]
+
+    def rank(call: Call) -> tuple[bool, bool]:
+        """The blamed event may be a message. Then the verdict's first host tells whose operation is meant."""
+        return verdict.blamed_event not in (call.order, call.end_order), call.host not in verdict.hosts[:1]
+
+    return sorted(calls, key=rank)
