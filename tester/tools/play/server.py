@@ -16,6 +16,7 @@ import queue
 import secrets
 import threading
 from concurrent.futures import Future
+from dataclasses import replace
 from http import HTTPStatus
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
@@ -24,6 +25,7 @@ from typing import Annotated, Any, Literal
 
 import msgspec
 
+from labrpc.base.verdict import Verdict
 from labrpc.errors import UsageError
 from tester.base.pages.document import chart_page, source
 from tester.base.pages.markup import filled, join, tag
@@ -40,10 +42,12 @@ _LONGEST_REQUEST = 10_000
 
 
 class _Order(msgspec.Struct, forbid_unknown_fields=True):
-    do: Literal["look", "act", "advance", "event", "caption", "back", "reload", "scene", "save"]
+    do: Literal["look", "act", "advance", "event", "caption", "back", "undo", "reload", "scene", "save"]
     step: Step | None = None
     seconds: Annotated[float, msgspec.Meta(ge=0, le=3600)] = 0.0
     name: str = ""
+    continues: bool = False
+    """Whether this order belongs to the previous one, so that both are undone together."""
 
 
 def open_scene(session: Session, name: str) -> None:
@@ -55,7 +59,8 @@ def open_scene(session: Session, name: str) -> None:
     if name not in SCENES:
         raise UsageError(f"there is no scene {name}; there are {', '.join(SCENES)}")
     scene = SCENES[name]
-    session.start(new_cluster(scene.title, session.run.seed, scene.servers, snapshots=scene.snapshots), scene.steps)
+    opening = new_cluster(scene.title, session.run.seed, scene.servers, snapshots=scene.snapshots)
+    session.start(replace(opening, script=scene.steps))
 
 
 class PlayServer:
@@ -99,9 +104,33 @@ class PlayServer:
             answer = self._execute(order)
         except (UsageError, TypeError, ValueError) as error:  # bad arguments of a step raise the last two
             answer = {"error": str(error)}
-        return json.dumps({**answer, "view": view_of(self._session)}, separators=(",", ":")).encode("ascii")
+        if self._session.has_story:
+            answer["view"] = view_of(self._session)
+        return json.dumps(answer, separators=(",", ":")).encode("ascii")
 
     def _execute(self, order: _Order) -> dict[str, Any]:
+        session = self._session
+        match order.do:
+            case "reload":
+                return self._reload()
+            case "save":
+                return {"said": self._save(order.name)}
+            case _ if not session.has_story:
+                raise UsageError("the run cannot begin with your current code; correct the code and reload it")
+            case "undo":
+                session.undo()
+            case "scene" if order.name:
+                open_scene(session, order.name)
+            case "scene":
+                session.start(self._first)
+            case _ if order.continues:
+                return self._move(order)
+            case _:
+                with session.undoable():
+                    return self._move(order)
+        return {}
+
+    def _move(self, order: _Order) -> dict[str, Any]:
         session = self._session
         match order.do:
             case "act" if order.step is not None:
@@ -113,17 +142,22 @@ class PlayServer:
             case "caption":
                 session.go_to_caption()
             case "back":
-                session.go_back(order.seconds)
-            case "reload":
-                session.reload()
-                return {"said": "reloaded your code and repeated your steps"}
-            case "scene" if order.name:
-                open_scene(session, order.name)
-            case "scene":
-                session.start(self._first)
-            case "save":
-                return {"said": self._save(order.name)}
+                discarded = session.go_back(order.seconds)
+                if any(step.name != "wait" for step in discarded):
+                    return {"said": "went back and discarded your later steps; Undo restores them"}
         return {}
+
+    def _reload(self) -> dict[str, str]:
+        session = self._session
+        remedy = "all your steps are kept, so correct the code and reload it again"
+        try:
+            session.reload()
+        except (AssertionError, UsageError) as error:
+            return {"error": f"cannot repeat your steps: {Verdict.of(error)}; {remedy}"}
+        if session.verdict is not None:
+            failed_step = f"step {len(session.steps)} of {len(session.all_steps)}"
+            return {"error": f"reloaded your code, which fails at {failed_step}; {remedy}"}
+        return {"said": "reloaded your code and repeated your steps"}
 
     def _save(self, name: str) -> str:
         session = self._session
@@ -131,7 +165,7 @@ class PlayServer:
             raise UsageError(
                 "cannot save these steps, because the run comes from a test of your own; copy the steps from the list"
             )
-        steps, verdict = [step for _, step in session.steps], str(session.verdict or "")
+        steps, verdict = session.all_steps, str(session.verdict or "")
         path = relative(save_test(self._folder, name, session.opening.arguments, steps, verdict))
         solution = session.run.options.solution
         elsewhere = [] if solution is None or relative(solution) == "." else [f"--solution={relative(solution)}"]

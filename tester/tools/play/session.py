@@ -1,7 +1,7 @@
-"""A story in progress: the steps that were taken, and the pending steps (`ahead`).
+"""A story in progress: the steps that were taken, and the pending steps of a scene (`ahead`).
 
-Going back replays the story from its start up to the chosen time. The later steps become pending, and are discarded
-when the user takes a step by hand.
+Going back replays the story from its start up to the chosen time. It discards the user's later steps, whereas those of
+a scene become pending again. A replay never loses a step, even if the code under test fails before it gets there.
 """
 
 from __future__ import annotations
@@ -9,9 +9,9 @@ from __future__ import annotations
 import contextlib
 import inspect
 from collections import deque
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass, replace
-from typing import Any
+from typing import Any, NamedTuple
 
 from labrpc.base.verdict import Verdict
 from labrpc.errors import UsageError
@@ -42,18 +42,30 @@ class Opening:
     Attributes:
         arguments: the arguments for `saved_story`; None if the story cannot be saved as a test.
         cluster: the number of the story's cluster in its run.
+        script: the steps of a scene. They are pending until the user takes a step by hand.
     """
 
     title: str
     begin: Callable[[Run], contextlib.AbstractContextManager[Story]]
     arguments: dict[str, Any] | None
     cluster: int = 0
+    script: Sequence[Step] = ()
 
 
 def new_cluster(title: str, seed: int, servers: int, *, store: bool = False, snapshots: int = 0) -> Opening:
     options: dict[str, Any] = {name: value for name, value in (("store", store), ("snapshots", snapshots)) if value}
     arguments = {"servers": servers, **options, "seed": seed}
     return Opening(title, lambda run: contextlib.nullcontext(new_story(run, servers, **options)), arguments)
+
+
+class _Position(NamedTuple):
+    """Where a session stands in its story. The fields are named after the session's attributes."""
+
+    now: int
+    all_steps: list[Step]
+    ahead: list[Step]
+    cut: Step | None
+    follows_script: bool
 
 
 class Session:
@@ -66,19 +78,21 @@ class Session:
     reader: Reader
     states: LiveStates
     verdict: Verdict | None
+    has_story: bool
+    """False if the last replay has raised an error. Then only `reload` and `all_steps` work."""
     _cut: Step | None
-    """If the user went back into the middle of a step, this is the whole step. Otherwise it is None."""
+    """If the user went back into the middle of a scene's step, this is the whole step. Otherwise it is None."""
 
-    def __init__(self, run: Run, opening: Opening, ahead: Iterable[Step] = ()) -> None:
+    def __init__(self, run: Run, opening: Opening) -> None:
         self.run, self._plan, self._options = run, run.plan, run.options
         self._open = contextlib.ExitStack()
-        self.start(opening, ahead)
+        self.start(opening)
 
-    def start(self, opening: Opening, ahead: Iterable[Step] = ()) -> None:
-        """Begins a new story, and takes the steps in `ahead` up to the first caption."""
+    def start(self, opening: Opening) -> None:
+        """Begins a new story, and takes the steps of its script up to the first caption."""
         self.opening = opening
-        self._replay([], 0)
-        self.ahead = deque(ahead)
+        self._earlier_positions: list[_Position] = []
+        self._go_to(_Position(0, [], list(opening.script), None, follows_script=bool(opening.script)))
         if self.ahead:
             self.go_to_caption()
         else:
@@ -92,6 +106,15 @@ class Session:
     def now(self) -> int:
         """The current virtual time, in ns."""
         return self.story.cluster.coordinator.now
+
+    @property
+    def all_steps(self) -> list[Step]:
+        """The steps that were taken, followed by those that a failure has kept the last replay from reaching."""
+        return [*(taken for _, taken in self.steps), *self.unreached]
+
+    @property
+    def can_undo(self) -> bool:
+        return bool(self._earlier_positions)
 
     # -------------------------------------------------------------- forwards
 
@@ -111,7 +134,9 @@ class Session:
             raise UsageError(f"there is no step {taken}: {error}") from None
         self._take(taken)
         self.ahead.clear()
-        self.story.caption, self._cut = "", None
+        self.story.caption = ""
+        self._cut = None
+        self._follows_script = False
 
     def advance(self, seconds: float) -> bool:
         """Advances the story by `seconds`, and takes the pending steps on the way.
@@ -147,9 +172,7 @@ class Session:
     def _finish_cut_step(self) -> None:
         """Completes a step that `go_back` has interrupted. Steps cannot be resumed, so the story is replayed."""
         if self._cut is not None:
-            ahead = self.ahead
-            self._replay([*(taken for _, taken in self.steps[:-1]), self._cut], self.now)
-            self.ahead += ahead
+            self._go_to(self._position()._replace(all_steps=[*self.all_steps[:-1], self._cut], cut=None))
 
     def _take(self, taken: Step) -> None:
         began = self.now
@@ -164,8 +187,28 @@ class Session:
 
     # -------------------------------------------------------------- backwards
 
-    def go_back(self, seconds: float) -> None:
+    @contextlib.contextmanager
+    def undoable(self) -> Iterator[None]:
+        """Lets `undo` take back, as a whole, what is done in the `with` block."""
+        before = self._position()
+        yield
+        if self._position() != before:
+            self._earlier_positions.append(before)
+
+    def undo(self) -> None:
+        """Returns to where the story stood before the last `undoable` block that has changed it.
+
+        Raises:
+            UsageError: there is no such block.
+        """
+        if not self.can_undo:
+            raise UsageError("there is nothing to undo")
+        self._go_to(self._earlier_positions.pop())
+
+    def go_back(self, seconds: float) -> list[Step]:
         """Rewinds the story to the time `seconds`, just before any step that began at that time.
+
+        Returns the steps that it has discarded.
 
         Raises:
             UsageError: that time is not in the past.
@@ -174,11 +217,12 @@ class Session:
             raise UsageError(f"cannot go back to {seconds:g} s; choose 0 to {self.now / 1e9:.4f} s")
         latest = self.now if self.verdict is None else self.now - 1  # a failed story goes back to before its failure
         at = min(round(seconds * 1e9), latest) // TICK_NS * TICK_NS
+        whole_steps = self.all_steps
         if self._cut is not None:
-            self.steps[-1] = self.steps[-1][0], self._cut
+            whole_steps[-1] = self._cut
         cut = self._cut if at == self.now else None
-        kept = [past for began, past in self.steps if began < at]
-        later = [past for _, past in self.steps[len(kept) :]]
+        begun = sum(began < at for began, _ in self.steps)
+        kept, later = whole_steps[:begun], whole_steps[begun:]
         ends = [*(began for began, _ in self.steps[1:]), self.now]
         if kept and (cut or ends[len(kept) - 1] > at):
             last, taken = kept.pop(), at - self.steps[len(kept)][0]
@@ -188,29 +232,46 @@ class Session:
             elif last.name in ("elect", "fire_timer"):  # all others end within a tick
                 kept.append(step(last.name, *last.args, within=round(taken / 1e9, 4)))
                 cut = last
-        ahead = [*later, *self.ahead]
-        self._replay(kept, at)
-        self.ahead, self._cut = deque(ahead), cut
+        if self._follows_script:
+            self._go_to(_Position(at, kept, [*later, *self.ahead], cut, follows_script=True))
+            return []
+        self._go_to(_Position(at, kept, [], None, follows_script=False))
+        return later
 
     def skip_to(self, seconds: float) -> None:
         """Restarts the story without its steps, and waits until the time `seconds`."""
         self._replay([step("wait", round(seconds, 4))], round(seconds * 1e9))
 
     def reload(self) -> None:
-        """Reads the code under test again, and repeats the steps."""
+        """Reads the code under test again, and repeats the steps.
+
+        Raises:
+            AssertionError, UsageError: the story cannot begin, as when its test fails in an earlier cluster.
+        """
         forget_compiled_code()
-        ahead, cut = self.ahead, self._cut
-        self._replay([taken for _, taken in self.steps], self.now)
-        self.ahead, self._cut = self.ahead + ahead, None if self.verdict else cut
+        self._go_to(self._position())
+
+    def _position(self) -> _Position:
+        return _Position(self.now, self.all_steps, list(self.ahead), self._cut, self._follows_script)
+
+    def _go_to(self, position: _Position) -> None:
+        self.ahead = deque(position.ahead)
+        self._cut = position.cut
+        self._follows_script = position.follows_script
+        self._replay(position.all_steps, position.now)
+        if not position.follows_script:
+            self.story.caption = ""
 
     def _replay(self, steps: list[Step], until: int) -> None:
+        self.has_story = False
+        self.steps: list[tuple[int, Step]] = []
+        """The steps taken so far, as pairs of (start time in ns, step)."""
+        self.unreached = deque(steps)
+        self.verdict = None
         self._open.close()
         stretch = Stretch(self.opening.cluster, max(0, until - _RECORDED_NS))
         self.run.discard()
         self.run = Run(self.run.seed, self._options, plan=replace(self._plan, records_code=stretch))
-        self.steps: list[tuple[int, Step]] = []
-        """The steps taken so far, as pairs of (start time in ns, step)."""
-        self.verdict = self._cut = None
         self.story = self._open.enter_context(self.opening.begin(self.run))
         self.reader, self._visible_events = Reader(), 0
         self.states = LiveStates(self.run.code_recorder, self.reader)
@@ -218,9 +279,10 @@ class Session:
         for event in journal:
             self._read(event)
         journal.subscribe(self._read, journal.kinds, first=True)
-        self.ahead = deque(steps)
-        while self.ahead and self.verdict is None:
-            self._take(self.ahead.popleft())
+        while self.unreached and self.verdict is None:
+            self._take(self.unreached[0])
+            self.unreached.popleft()  # only now, because the step may raise
+        self.has_story = True
 
     def _read(self, event: Any) -> None:
         if self.reader.unpruned >= 2 * SHOWN_EVENTS:

@@ -89,6 +89,8 @@ class Story:
         self.is_by_hand = self.has_slow_timers = False
         self._idle: list[Clerk] = []
         self._clerks = 0
+        self._side_numbers: list[int] = []
+        """The places of the non-empty sides among the arguments of the current `partition`."""
         self._requests: dict[str, list[str]] = {}
         """The RPC methods that each host has called. Only hosts whose timer has been fired are tracked."""
         cluster.journal.subscribe(self._on_sent, [Sent])
@@ -277,10 +279,17 @@ class Story:
         rest = [name for name in self.cluster.names if not any(name in side for side in named)]
         self._take_over()
         self.cluster.network.partition(*filter(None, (*named, rest)))
+        self._side_numbers = [number for number, side in enumerate((*named, rest)) if side]
 
     def heal(self) -> None:
         self._take_over()
         self.cluster.network.heal()
+        self._side_numbers = []
+
+    def side_of(self, server: Host) -> int:
+        """Returns the number of the server's side. Empty sides count, so after `partition([], [0])` server 0 has 1."""
+        side = self.cluster.network.side_of(server)
+        return self._side_numbers[side] if self._side_numbers else side
 
     # -------------------------------------------------------------- messages
 

@@ -54,7 +54,8 @@ def view_of(session: Session) -> dict[str, Any]:
         "caption": story.caption,
         "has_slow_timers": story.has_slow_timers,
         "ahead": len(session.ahead),
-        "steps": [str(step) for _, step in session.steps[-100:]],
+        "can_undo": session.can_undo,
+        "steps": [*(str(step) for _, step in session.steps), *(f"{step}  # not reached" for step in session.unreached)],
         "work": "store" if isinstance(cluster, WithClerks) else "raft" if isinstance(cluster, RaftCluster) else "",
         "servers": [_server(session, name, last_bars.get(name)) for name in cluster.names],
         "flights": _flights(session, trace),
@@ -70,7 +71,7 @@ def _server(session: Session, name: str, last_bar: RoleBar | None) -> dict[str, 
         "term": last_bar.term if last_bar else None,
         "is_up": coordinator.is_up(name),
         "is_paused": coordinator.is_paused(name),
-        "side": coordinator.network.side_of(name),
+        "side": session.story.side_of(name),
     }
 
 

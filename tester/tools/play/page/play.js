@@ -1,6 +1,8 @@
 // Sends the user's steps to the server, and shows each answer with the timeline's `showRun`.
 
-const SIDES = ["A", "B", "C"];
+const SIDES = [..."ABCDEFGHIJKLMNOPQRSTUVWXYZ"];
+const USUAL_SIDES = 3; // a test may have made more
+const TICK = 1e5; // ns; the story can stop only at multiples of this
 const PLACES_IN_VIEW = 50;
 
 let now = null; // the latest view
@@ -8,9 +10,11 @@ let isRunning = false;
 let turn = Promise.resolve(); // requests are sent one after the other
 let waiting = 0;
 
+/** Sends an order. If `order` is a function, it makes the order once all earlier ones are answered. */
 function ask(order) {
   document.body.setAttribute("aria-busy", String(++waiting > 0));
-  turn = turn.then(() => send(order)).finally(() => document.body.setAttribute("aria-busy", String(--waiting > 0)));
+  turn = turn.then(() => send(typeof order === "function" ? order() : order))
+    .finally(() => document.body.setAttribute("aria-busy", String(--waiting > 0)));
   return turn;
 }
 
@@ -28,7 +32,8 @@ async function send(order) {
   return answer;
 }
 
-const act = (name, args = [], options = {}) => ask({ do: "act", step: { name, args, options } });
+const stepOrder = (name, args = [], options = {}) => ({ do: "act", step: { name, args, options } });
+const act = (...step) => ask(stepOrder(...step));
 
 // -------------------------------------------------------------- showing
 
@@ -43,9 +48,10 @@ function showView(next, done) {
   element("verdict").textContent = next.verdict;
   element("clues").replaceChildren(...next.clues.map((clue) => node("p", clue)));
   element("caption").textContent = next.caption;
-  element("narration").hidden = !next.caption;
+  element("narration").hidden = !next.caption && !next.ahead;
   element("next").hidden = !next.ahead || Boolean(next.verdict);
-  element("instant").value = seconds(next.now, 1e5);
+  showInstant();
+  element("undo").disabled = !next.can_undo;
   element("steps").textContent = next.steps.join("\n");
   element("slow").setAttribute("aria-pressed", String(next.has_slow_timers));
   for (const id of ["key", "put", "get"]) element(id).hidden = next.work !== "store";
@@ -60,9 +66,17 @@ function showView(next, done) {
   showPlaces(end - (view.knots && (isNew || isAll) ? Math.max(PLACES_IN_VIEW, isNew ? 0 : to - from) : to - from), end);
 }
 
+let instantCursor = null; // the cursor that the field of "Go back to" has last followed
+
+/** Rounds down, so that going back to an event stops before it. */
+function showInstant() {
+  instantCursor = state.cursor;
+  element("instant").value = seconds(Math.floor(state.cursor / TICK) * TICK, TICK);
+}
+
 /** Gives `parent` a child for each row. Unchanged children stay, so that a click on one is not lost. */
 function refill(parent, rows, make) {
-  const keys = rows.map((row) => JSON.stringify([row, now.work]));
+  const keys = rows.map((row) => JSON.stringify([row, now.work, sideCount()]));
   const stays = new Map([...parent.children].map((child) => [child.dataset.key, child]));
   const children = rows.map((row, nth) => stays.get(keys[nth]) ?? make(row));
   children.forEach((child, nth) => { child.dataset.key = keys[nth]; });
@@ -72,10 +86,18 @@ function refill(parent, rows, make) {
 
 const button = (text, onclick, more = {}) => Object.assign(node("button", text), { type: "button", onclick, ...more });
 
+const sideCount = () => Math.max(USUAL_SIDES, ...now.servers.map(({ side }) => side + 1));
+
 function serverRow({ name, title, role, term, is_up: isUp, is_paused: isPaused, side }) {
   const idle = { disabled: !isUp || isPaused };
-  const sides = around("select", ...SIDES.map((letter, number) => new Option(letter, number, false, number === side)));
-  Object.assign(sides, { title: "its side of a partition", ariaLabel: `side of server ${name}`, onchange: partition });
+  const letters = SIDES.slice(0, sideCount()).map((letter, number) => new Option(letter, number, false, number === side));
+  const sides = Object.assign(around("select", ...letters), { title: "its side of a partition" });
+  sides.ariaLabel = `side of server ${name}`;
+  sides.onchange = () => {
+    const chosenSide = Number(sides.value);
+    sides.value = side; // until the answer confirms the choice
+    ask(() => partitionOrder(name, chosenSide));
+  };
   const buttons = [
     button("timer", () => act("fire_timer", [name]), { ...idle, title: "its next timer fires now" }),
     ...(now.work === "raft" ? [button("submit", () => act("submit", [name, nextCommand()]), idle)] : []),
@@ -88,12 +110,12 @@ function serverRow({ name, title, role, term, is_up: isUp, is_paused: isPaused, 
   return row;
 }
 
-function partition() {
-  const chosen = [...document.querySelectorAll("#servers select")].map((select) => Number(select.value));
-  const sides = SIDES.map((_, side) => now.servers.filter((_, nth) => chosen[nth] === side).map(({ name }) => name));
-  element("servers").replaceChildren();
-  const taken = sides.filter((side) => side.length);
-  return taken.length > 1 ? act("partition", taken) : act("heal");
+/** Returns the order that moves one server to another side. Empty sides are sent too, so that all keep their letters. */
+function partitionOrder(movedName, chosenSide) {
+  const sides = [];
+  for (const server of now.servers) (sides[server.name === movedName ? chosenSide : server.side] ??= []).push(server.name);
+  if (sides.filter(Boolean).length === 1) return stepOrder("heal");
+  return stepOrder("partition", Array.from(sides, (side) => side ?? []));
 }
 
 /** Returns the text of the command field, and advances a single letter there to the next one: a, b, c, … */
@@ -127,10 +149,11 @@ function setRunning(goes) {
 async function run() {
   setRunning(!isRunning);
   const FRAME = 80; // ms
-  while (isRunning && !run.isBusy) {
+  for (let continues = false; isRunning && !run.isBusy; continues = true) {
     run.isBusy = true;
     const frame = new Promise((resolve) => setTimeout(resolve, FRAME));
-    if (!(await ask({ do: "advance", seconds: (FRAME / 1000) * element("speed").value })).goes_on) setRunning(false);
+    const answer = await ask({ do: "advance", seconds: (FRAME / 1000) * element("speed").value, continues });
+    if (!answer.goes_on) setRunning(false);
     await frame;
     run.isBusy = false;
   }
@@ -138,7 +161,7 @@ async function run() {
 
 const paused = (order) => () => {
   setRunning(false);
-  ask(typeof order === "function" ? order() : order);
+  ask(typeof order === "function" ? order() : order); // a field is read at once, because an answer may overwrite it
 };
 
 const CLICKS = {
@@ -146,6 +169,7 @@ const CLICKS = {
   step: paused({ do: "event" }),
   leap: paused({ do: "advance", seconds: 0.05 }),
   next: paused({ do: "caption" }),
+  undo: paused({ do: "undo" }),
   reload: paused({ do: "reload" }),
   large: () => setLarge(!document.body.classList.contains("large")) || ask({ do: "look" }),
   put: () => act("put", [element("key").value, nextCommand()]),
@@ -154,6 +178,14 @@ const CLICKS = {
   slow: () => act("slow_timers", now.has_slow_timers ? [false] : []),
 };
 for (const [id, action] of Object.entries(CLICKS)) element(id).addEventListener("click", action);
+
+// The first click may turn "crash" into "restart", or move another message's "drop" under the pointer. Only the
+// buttons that let time pass are meant to be clicked in quick succession.
+document.addEventListener("click", (event) => {
+  if (event.detail < 2 || !event.target.closest(":is(#transport, #narration, #hands) button:not(#step, #leap)")) return;
+  event.preventDefault();
+  event.stopPropagation();
+}, { capture: true });
 
 const FORMS = {
   past: paused(() => ({ do: "back", seconds: Number(element("instant").value) })),
@@ -168,18 +200,29 @@ for (const [id, action] of Object.entries(FORMS)) {
 }
 
 element("scene").addEventListener("change", ({ target }) => {
-  paused({ do: "scene", name: target.value })();
+  const name = target.value;
   target.value = "?";
   target.blur();
+  setRunning(false);
+  if (!now?.can_undo || confirm("Start over and discard all your steps?")) ask({ do: "scene", name });
 });
-element("chart").addEventListener("click", () => { element("instant").value = seconds(state.cursor, 1e5); });
+// These run after the timeline's own listeners, any of which may have moved the cursor.
+for (const type of ["click", "keydown"]) {
+  window.addEventListener(type, () => now && state.cursor !== instantCursor && showInstant());
+}
 document.addEventListener("keydown", (event) => {
-  const id = { " ": "run", ".": "step", ",": "leap", Enter: "next" }[event.key];
-  if (!id || event.target.matches("input, select, summary") || document.querySelector("dialog[open]")) return;
-  if (event.target.matches("button") && (id === "run" || id === "next")) return;
+  const id = { " ": "run", ".": "step", ",": "leap", u: "undo", Enter: "next" }[event.key];
+  if (!id || !isShortcut(event)) return;
+  const pressesFocused = id === "run" || id === "next";
+  if (pressesFocused && event.target.matches("button, input, summary")) return;
   event.preventDefault();
+  if (event.repeat && id !== "step" && id !== "leap") return;
   element(id).click();
 });
 
 element("panel").prepend(element("hands"));
+keepInAddress("speed", () => element("speed").value, (text) => {
+  for (const option of element("speed").options) if (option.value === text) option.selected = true;
+});
 await ask({ do: "look" });
+keepSwitchInAddress("projector", () => document.body.classList.contains("large"), CLICKS.large);

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import contextlib
+import dataclasses
 import re
 import textwrap
 
@@ -13,7 +14,7 @@ from labrpc.wire.journal import Applied, Delivered, Dropped
 from tester.clusters.run import Options, Run, Stretch
 from tester.engine.graded import graded_test
 from tester.instructor.correct_designs import load_all
-from tester.tools.play.opening import inside_a_test
+from tester.tools.play.opening import inside_a_test, new_story
 from tester.tools.play.saved_test import save_test, step
 from tester.tools.play.scenes import SCENES
 from tester.tools.play.server import open_scene
@@ -100,12 +101,10 @@ def test_a_wrong_step_is_refused_and_the_story_goes_on(play, wrong):
 
 
 @pytest.mark.slow
-def test_going_back_and_running_on_repeats_the_run_and_a_step_begins_a_branch(play):
+def test_going_back_in_a_scene_and_running_on_repeats_it_and_a_step_begins_a_branch(play):
     session = play()
-    for each in (step("elect", 2), step("submit", 2, "a"), step("wait", 0.0123), step("crash", 1)):
-        session.act(each)
-    for _ in range(12):
-        session.go_to_event()
+    script = step("elect", 2), step("submit", 2, "a"), step("wait", 0.0123), step("crash", 1), step("wait", 0.1)
+    session.start(dataclasses.replace(session.opening, script=script))
     end, digest = session.now, session.story.cluster.journal.digest()
     for instant in (0.03, 0.008, 0):
         session.go_back(instant)
@@ -116,6 +115,51 @@ def test_going_back_and_running_on_repeats_the_run_and_a_step_begins_a_branch(pl
     session.act(step("elect", 0))
     session.advance(0.05)
     assert (roles(session), logs(session)) == ("L1 F1 F1", ["", "", ""])
+
+
+@pytest.mark.slow
+def test_undo_restores_each_earlier_run_exactly(play):
+    session = play()
+    moves = [
+        lambda: session.act(step("elect", 0)),
+        lambda: session.act(step("crash", 0)),
+        lambda: session.act(step("crash", 1)),  # at the same instant
+        session.go_to_event,
+        lambda: session.go_back(0.002),  # into the election
+    ]
+    earlier_runs = []
+    for move in moves:
+        earlier_runs.append((session.now, session.all_steps, session.story.cluster.journal.digest()))
+        with session.undoable():
+            move()
+
+    for earlier_run in reversed(earlier_runs):
+        session.undo()
+        assert (session.now, session.all_steps, session.story.cluster.journal.digest()) == earlier_run
+    with pytest.raises(UsageError):
+        session.undo()
+
+
+@pytest.mark.slow
+def test_the_steps_outlast_a_test_that_fails_before_its_story_begins():
+    errors = []
+
+    @contextlib.contextmanager
+    def begin(run):
+        if errors:
+            raise errors.pop()
+        yield new_story(run, 3)
+
+    with contextlib.closing(Session(Run(1, Options()), Opening("", begin, {}))) as session:
+        session.act(step("elect", 0))
+        steps = session.all_steps
+        errors.append(AssertionError("an earlier cluster fails"))
+        with pytest.raises(AssertionError):
+            session.reload()
+        assert (session.has_story, session.all_steps) == (False, steps)
+
+        session.reload()
+        assert (session.has_story, session.all_steps, roles(session)[:2]) == (True, steps, "L1")
 
 
 @pytest.mark.slow
