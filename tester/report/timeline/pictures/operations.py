@@ -25,6 +25,7 @@ from tester.judge.trace.message_text import call_text, request_text, result_text
 from tester.judge.trace.packet_text import SOCKET
 from tester.judge.trace.run_elements import Call, Message
 from tester.report.causes.named_events import last_timeout
+from tester.report.culprit import blamed_calls
 from tester.report.timeline.pictures.picture import INDENT, WRONG, Picture, Scene, legend_lines
 
 __all__ = ["operations_picture"]
@@ -52,7 +53,7 @@ class _Bar(NamedTuple):
 
 def operations_picture(scene: Scene) -> Picture | None:
     """Returns None if the verdict names no operation of a clerk."""
-    if not (named := _named(scene)):
+    if not (named := blamed_calls(scene.trace, scene.verdict)[:_MOST_NAMED]):
         return None
     calls = [*named, *_earlier(scene, named)]
     if (timeout := last_timeout(scene.trace, scene.failed_at)) and timeout not in calls:
@@ -65,14 +66,6 @@ def operations_picture(scene: Scene) -> Picture | None:
         groups.append(bars)
     groups.sort(key=lambda bars: bars[0].first)
     return _drawn(list(chain.from_iterable(groups)))
-
-
-def _named(scene: Scene) -> list[Call]:
-    """Returns the operations that the verdict is about, the blamed one first."""
-    verdict = scene.verdict
-    calls = [call for call in scene.named_calls if is_clerk(call.host)]
-    calls.sort(key=lambda call: (verdict.blamed_event not in (call.order, call.end_order), call.host != scene.host))
-    return calls[:_MOST_NAMED]
 
 
 def _earlier(scene: Scene, named: Sequence[Call]) -> list[Call]:
