@@ -16,7 +16,7 @@ from labrpc.base.host_names import host_title
 from labrpc.wire.journal import Printed
 from tester.clusters.run import Run
 
-__all__ = ["live_printer", "reported_output"]
+__all__ = ["live_printer", "printed_line", "reported_output"]
 
 
 def live_printer(config: pytest.Config) -> Callable[[Printed], None] | None:
@@ -29,7 +29,7 @@ def reported_output(config: pytest.Config, run: Run) -> str:
     if not _is_reported(config) or _is_live(config):
         return ""
     journals = (cluster.coordinator.output.with_last_output() for cluster in run.clusters)
-    return "".join(f"{_line(event)}\n" for journal in journals for event in journal if type(event) is Printed)
+    return "".join(f"{printed_line(event)}\n" for journal in journals for event in journal if type(event) is Printed)
 
 
 def _is_live(config: pytest.Config) -> bool:
@@ -47,9 +47,9 @@ class _Printer:
     """The first line starts with a newline, because pytest has already printed the name of the test's file."""
 
     def __call__(self, event: Printed) -> None:
-        print(f"{self._before}{_line(event)}", flush=True)
+        print(f"{self._before}{printed_line(event)}", flush=True)
         self._before = ""
 
 
-def _line(event: Printed) -> str:
+def printed_line(event: Printed) -> str:
     return f"{event.at / 1e9:10.4f}  {host_title(event.host)}  {event.text}"
