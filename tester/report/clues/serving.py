@@ -4,13 +4,12 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Iterator
-from statistics import median
-from typing import NamedTuple
 
 from labrpc.wire.codec import Record
 from tester.base.text import seconds
 from tester.judge.graded_rules import DISTINCT_RESULTS, FAST_PUTS, RIGHT_COUNT
 from tester.judge.trace.message_text import words
+from tester.judge.trace.operation_times import PUT, OperationTimes
 from tester.judge.trace.payload_decoding import err_of
 from tester.judge.trace.run_elements import Message, Note
 from tester.report.case import Case
@@ -87,46 +86,22 @@ def same_command_twice(run: Case) -> Iterator[Clue]:
 @explains(FAST_PUTS)
 def time_of_a_put(run: Case) -> Iterator[Clue]:
     """Reports the median time of each stage of a put at the leader: arrival to send, to apply, and to answer."""
-    puts = list(_timed_puts(run))
-    if len(puts) < 10:  # too few to say what is typical
+    times, last = OperationTimes(), None
+    for append in run.appends:
+        times.sent(append)
+    for server, notes in run.applied.items():
+        for note in notes:
+            times.applied(server, note.value, note.at)
+    for request, reply in _accepted(run, PUT):
+        for arrived in request.arrivals[:1]:
+            if times.answered_put(reply.source, request.body, reply.body, arrived=arrived, answered=reply.sent):
+                last = reply
+    if (steps := times.typical()) is None or last is None:
         return
-    to_send_ms = median(put.sent - put.arrived for put in puts) / 1e6
-    to_apply_ms = median(put.applied - put.sent for put in puts) / 1e6
-    to_answer_ms = median(put.reply.sent - put.applied for put in puts) / 1e6
-    last = puts[-1].reply
+    to_send_ms, to_apply_ms, to_answer_ms = (step / 1e6 for step in steps)
     yield Clue(
         f"typically (median), the leader sends entries {to_send_ms:.1f} ms after a put request arrives, applies an "
         f"entry {to_apply_ms:.1f} ms later, and answers {to_answer_ms:.1f} ms after that",
         (last.order,),
         (last.source, last.target),
     )
-
-
-class _TimedPut(NamedTuple):
-    """When a put `arrived` at the leader, and when the leader next `sent` entries and `applied` one, all in ns."""
-
-    arrived: int
-    sent: int
-    applied: int
-    reply: Message
-
-
-def _timed_puts(run: Case) -> Iterator[_TimedPut]:
-    """Yields the successful puts whose stages followed each other in the expected order."""
-    sends = _times_of_sending_entries(run)
-    for request, reply in _accepted(run, "KV.put"):
-        if not request.arrivals:
-            continue
-        arrived = request.arrivals[0]
-        sent = next((at for at in sends[reply.source] if at >= arrived), None)
-        applied = next((note.at for note in run.applied.get(reply.source, []) if note.at >= arrived), None)
-        if sent is not None and applied is not None and sent <= applied <= reply.sent:
-            yield _TimedPut(arrived, sent, applied, reply)
-
-
-def _times_of_sending_entries(run: Case) -> dict[str, list[int]]:
-    times: dict[str, list[int]] = defaultdict(list)
-    for append in run.appends:
-        if append.entries:
-            times[append.message.source].append(append.message.sent)
-    return times
