@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from labrpc.base.code_rules import CALLS_RETURN
+from labrpc.base.code_rules import CALLS_RETURN, RUN_BUDGET, RUN_LIMIT
 from labrpc.base.verdict import Verdict
 from tester.engine.attempt import Attempt, attempt
 from tester.engine.interrupts import STOPPED
@@ -17,15 +17,19 @@ from tester.judge.progress import APPLIED_IN_TIME, LEADER_IN_TIME
 from tester.plugin.collected_test import PytestTest
 from tester.plugin.conclusion import conclude
 from tester.plugin.options import SETTINGS
-from tester.scenario.outcome import Promise
+from tester.plugin.output import printed_line
+from tester.plugin.report import verdict_alone
 from tester.tools.replay.request import HARNESS_FAULT
-from tester.tools.scenario.stage import WatchedRun
-from tester.tools.scenario.summary import ALL_RULES, outcome_of
+from tester.tools.scenario.stage import Stage, WatchedRun
+from tester.tools.scenario.summary import Ending, ending_without_failure
 from tester.tools.scenario.viewer import Viewer
 
 __all__: list[str] = []
 
-_TIME_LIMITS = CALLS_RETURN, APPLIED_IN_TIME, LEADER_IN_TIME, CONVERGES
+_TIME_LIMITS = CALLS_RETURN, APPLIED_IN_TIME, LEADER_IN_TIME, CONVERGES, RUN_LIMIT, RUN_BUDGET
+_IDLE_SECONDS = 5
+"""Servers that have neither saved nor applied anything for so long are stuck, and not overloaded."""
+_NO_VERDICT = 2
 
 _exit_key = pytest.StashKey[int]()
 
@@ -43,32 +47,50 @@ def pytest_runtest_protocol(item: pytest.Item) -> bool:
     viewer = Viewer(is_paced=is_paced, port=option.scenario_port, page=option.scenario_page)
     run = WatchedRun(settings.seed, settings.options)
     run.on_tick = viewer.tick
+    run.on_output = lambda printed: viewer.keep_printed(printed_line(printed))
     try:
         with viewer.screen:
             made = attempt(test, run)
     except KeyboardInterrupt:
-        viewer.sum_up(was_stopped=True)
+        _sum_up(viewer, was_stopped=True)
         item.session.stash[_exit_key] = STOPPED
         return True
     with made:
         if made.error is None:
-            viewer.sum_up(was_stopped=False)
+            _sum_up(viewer, was_stopped=False)
         else:
             item.session.stash[_exit_key] = _report(test, made, made.error, viewer)
     return True
 
 
+def _sum_up(viewer: Viewer, *, was_stopped: bool) -> None:
+    if viewer.stage is not None and viewer.stage.load_began is not None:
+        viewer.sum_up(ending_without_failure(viewer.stage, was_stopped=was_stopped))
+
+
 def _report(test: PytestTest, made: Attempt, error: BaseException, viewer: Viewer) -> int:
-    """Prints the report of a failed run and writes its page. Returns the exit code."""
+    """Sums up a run that has ended with `error`. Returns the exit code."""
     made.error = fair_verdict(made.run, error) if made.run.options.is_real else error
+    is_time_limit = Verdict.of(made.error).breaks(*_TIME_LIMITS)
+    if is_time_limit and viewer.stage is not None and _is_overloaded(viewer.stage):
+        detail = (
+            "the servers were still at work when a time limit passed, which this load can cause in correct code too; "
+            "for a verdict, use the default load and delays"
+        )
+        replay = f"To see the missed time limit: {verdict_alone(test, made).replay}"
+        viewer.sum_up(Ending("OVERLOADED", detail, is_time_limit), report=replay)
+        return _NO_VERDICT
     has_failed = made.status is Status.FAILED
-    verdict = Promise(ALL_RULES, False if has_failed else None, Verdict.of(made.error).text)
-    print(str(conclude(test, made)).rstrip(), file=viewer.console.file)
-    if viewer.stage is not None:
-        if viewer.stage.settings.is_heavy and Verdict.of(made.error).breaks(*_TIME_LIMITS):
-            viewer.console.print("This load can overload even a correct solution, so try the default options too.")
-        viewer.write_page(outcome_of(viewer.stage, verdict))
+    report = conclude(test, made)
+    assert report is not None
+    ending = Ending("FAILED" if has_failed else "UNDECIDED", report.verdict.text, is_time_limit)
+    viewer.sum_up(ending, report=report.text.rstrip(), failure_page=report.page)
     return 1 if has_failed else HARNESS_FAULT
+
+
+def _is_overloaded(stage: Stage) -> bool:
+    is_at_work = stage.ended_at - stage.last_work_at < _IDLE_SECONDS
+    return stage.settings.is_heavy and stage.load_began is not None and is_at_work
 
 
 @pytest.hookimpl(trylast=True)

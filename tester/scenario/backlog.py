@@ -75,9 +75,8 @@ class Backlog:
             return ""
         facts = f"operations began up to {self.longest_wait:.1f} s late"
         if self.never_begun:
-            facts = f"only {self.begun:,} of {self.due:,} operations began, up to {self.longest_wait:.1f} s late"
-        remedy = "use a lower --rate or more --clients"
-        return f"the clients could not keep up with {self.rate:,.10g} op/s: {facts}; {remedy}"
+            facts = f"only {self.begun:,} of {self.due:,} operations began"
+        return f"the run could not keep up with {self.rate:,.10g} op/s: {facts}"
 
     def figures(self) -> list[tuple[str, str]]:
         """Returns the figures as `Outcome.figures` does."""

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 from collections.abc import Mapping, Sequence
 from dataclasses import asdict, dataclass, field
 from pathlib import Path
@@ -94,17 +95,33 @@ class Outcome:
     backlog: Backlog | None = None
 
     @classmethod
-    def of(cls, statistics: LoadStatistics, fault_free: Sequence[Second], *, seconds: float, **facts: Any) -> Outcome:
-        """Derives the figures of an outcome from `statistics`. `facts` are the remaining attributes."""
+    def of(
+        cls,
+        statistics: LoadStatistics,
+        fault_free: Sequence[Second],
+        *,
+        seconds: float,
+        load_began: float = 0.0,
+        series_until: float = 0.0,
+        **facts: Any,
+    ) -> Outcome:
+        """Derives the figures of an outcome from `statistics`. `facts` are the remaining attributes.
+
+        Args:
+            series_until: where `series` ends. By default it has the whole seconds of the load.
+        """
+        answers, _ = statistics.answers(load_began, seconds)
+        whole_throughput = answers / (seconds - load_began) if answers else 0.0
+        series_until = series_until or max(int(seconds), 1)
         return cls(
             seconds=seconds,
             outcomes=dict(statistics.outcomes),
-            throughput=(throughput_of(fault_free), throughput_of(statistics.between(0, seconds))),
+            throughput=(throughput_of(fault_free), whole_throughput),
             times=merged(second.times for second in fault_free),
             whole_times=merged(second.times for second in statistics.seconds),
             times_from_call=merged(second.times_from_call for second in fault_free),
             whole_times_from_call=merged(second.times_from_call for second in statistics.seconds),
-            series=[_row_of_second(statistics, number) for number in range(max(int(seconds), 1))],
+            series=[_row_of_second(statistics, number, series_until) for number in range(math.ceil(series_until))],
             **facts,
         )
 
@@ -197,7 +214,9 @@ class Outcome:
         }
 
 
-def _row_of_second(statistics: LoadStatistics, number: int) -> tuple[int, int, float, float, float, float]:
+def _row_of_second(
+    statistics: LoadStatistics, number: int, until: float
+) -> tuple[int, int, float, float, float, float]:
     """Returns one item of `Outcome.series`."""
     second = statistics.second(number)
     return (
@@ -206,7 +225,7 @@ def _row_of_second(statistics: LoadStatistics, number: int) -> tuple[int, int, f
         round(second.times.percentile(50), 5),
         round(second.times.percentile(99), 5),
         round(second.times.largest, 5),
-        round(statistics.gap(number, number + 1), 3),
+        round(statistics.gap(number, min(number + 1, until)), 3),
     )
 
 

@@ -6,6 +6,7 @@ timeout. Which node will lead when a fault begins is not known beforehand, so a 
 
 from __future__ import annotations
 
+import itertools
 import random
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import asdict, dataclass, replace
@@ -140,13 +141,17 @@ def make_plan(
     Raises:
         UsageError: `seconds` is too short for a single fault.
     """
-    pace, choice = max(timeout, 1.0), random.Random(f"{scenario.name}/{seed}")
-    draw = Draw(choice=choice, end=seconds - pace * CALM_SECONDS, pace=pace, nodes=nodes, reads=reads)
-    steps = sorted(scenario.plan(draw), key=lambda step: step.at)
-    if not steps:
-        advice = f"give it --seconds {20 * pace:g} or more"
-        raise UsageError(f"{seconds:g} s are too few for a fault of {scenario.name}: {advice}")
-    return [replace(step, draw=draw.choice.getrandbits(32)) for step in steps]
+    pace = max(timeout, 1.0)
+
+    def steps_until(end: float) -> list[Step]:
+        draw = Draw(choice=random.Random(f"{scenario.name}/{seed}"), end=end, pace=pace, nodes=nodes, reads=reads)
+        steps = sorted(scenario.plan(draw), key=lambda step: step.at)
+        return [replace(step, draw=draw.choice.getrandbits(32)) for step in steps]
+
+    if plan := steps_until(seconds - pace * CALM_SECONDS):
+        return plan
+    enough = next(filter(steps_until, itertools.count())) + pace * CALM_SECONDS
+    raise UsageError(f"{seconds:g} s are too few for a fault of {scenario.name}: give it --seconds {enough:g} or more")
 
 
 def _in_turn(

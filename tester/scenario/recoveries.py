@@ -79,8 +79,9 @@ def judge_recoveries(happened: Sequence[Happened], statistics: LoadStatistics, u
             ready = fault.ended
             while later := [other.ended for other in others if other.began <= ready < other.ended]:
                 ready = max(later)
-        fault.gap = statistics.gap(fault.began, min(max(fault.ended, ready), until))
         answered = statistics.next_answer(ready)
+        # If no answer came, the gap outlasts the fault.
+        fault.gap = statistics.gap(fault.began, until if answered is None else min(max(fault.ended, ready), until))
         took = until - ready if answered is None else answered
         if not fault.from_end:
             # A leader that was cut off still answers gets while it holds its lease. The gap begins only after that.

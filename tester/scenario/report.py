@@ -1,13 +1,17 @@
-"""The report of a run as one HTML page that works offline: the verdict, charts over time, the faults.
+"""The report of `kvraft scenario` as one HTML page that works offline: the verdict, charts over time, the faults.
 
 Outcome ──> SVG and tables, drawn here ──> page/report.html with page/report.css ──> one file
+
+The page of `tester scenario` has the same charts.
 """
 
 from __future__ import annotations
 
+import itertools
 import math
 from collections.abc import Sequence
 from pathlib import Path
+from typing import NamedTuple
 
 from labrpc.base.output_paths import write_output
 from tester.base.pages.document import source, static_page
@@ -15,13 +19,24 @@ from tester.base.pages.markup import Markup, filled, join, tag
 from tester.scenario.outcome import Outcome
 from tester.scenario.recoveries import Happened
 
-__all__ = ["report_html", "write_report"]
+__all__ = ["Mark", "over_time", "report_html", "write_report"]
 
-WIDTH, LEFT, RIGHT = 1000, 52, 8
+WIDTH, LEFT, RIGHT = 1000, 64, 8
 CHART_HEIGHT = 130
 LANE = 18
 MOST_POINTS = 600
 """The maximum number of points on a chart's line. In a long run, each point covers several seconds."""
+
+_Line = tuple[str, Sequence[float | None]]
+"""A line's class in the style sheet, and its values. It is interrupted where a value is None."""
+
+
+class Mark(NamedTuple):
+    """A vertical line through all charts. `kind` is its class in the style sheet, and `text` its legend."""
+
+    at: float
+    kind: str
+    text: str
 
 
 def write_report(outcome: Outcome, path: Path) -> None:
@@ -33,8 +48,7 @@ def report_html(outcome: Outcome) -> str:
     body = filled(
         source("tester.scenario", "report.html"),
         verdict=_verdict(outcome),
-        charts=_charts(outcome),
-        timeouts=tag("th", "election timeouts") if "election" in outcome.settings else "",
+        charts=over_time(outcome, "node"),
         faults=_faults(outcome),
         footnote=footnote if any(fault.from_end for fault in outcome.happened) else "",
         details=_details(outcome),
@@ -60,9 +74,9 @@ def _verdict(outcome: Outcome) -> Markup:
         link = tag("p", "Where the history is wrong: ", tag("a", "culprit.html", href=outcome.page.absolute().as_uri()))
     settings = outcome.settings
     rate = f"{settings['rate']:g} op/s" if settings.get("rate") else "closed loop"
-    reads = f"reads {settings['reads']}, " if "reads" in settings else ""
+    clients = "1 client" if settings["clients"] == 1 else f"{settings['clients']} clients"
     facts = (
-        f"{settings['nodes']} nodes, {settings['clients']} clients ({rate}), {reads}"
+        f"{settings['nodes']} nodes, {clients} ({rate}), reads {settings['reads']}, "
         f"seed {settings['seed']}, {outcome.seconds:.0f} s of load" + (", ended early" if outcome.was_stopped else "")
     )
     promises = tag("ul", *rows, class_="promises")
@@ -78,16 +92,14 @@ def _faults(outcome: Outcome) -> Markup:
     for number, fault in enumerate(outcome.happened, 1):
         when = [tag("td", text) for text in (str(number), f"{fault.began:.1f} s", f"{fault.ended - fault.began:.1f} s")]
         effect = [tag("td", text) for text in (f"{fault.gap:.2f} s", fault.recovery_text)]
-        if "election" in outcome.settings:
-            effect.append(tag("td", "" if fault.recovery is None else f"{fault.recovery / outcome.election:.1f}"))
+        effect.append(tag("td", "" if fault.recovery is None else f"{fault.recovery / outcome.election:.1f}"))
         rows.append(tag("tr", *when, tag("td", fault.text, class_="text"), *effect, class_=fault.is_late and "late"))
     return join(rows)
 
 
 def _details(outcome: Outcome) -> Markup:
     facts = [(label.replace("  ", "\N{EM SPACE}"), figure) for label, figure in outcome.figures()]
-    if "election" in outcome.settings:
-        facts.append(("election timeout", "{:g} to {:g} s".format(*outcome.settings["election"])))
+    facts.append(("election timeout", "{:g} to {:g} s".format(*outcome.settings["election"])))
     if outcome.history:
         facts.append(("history", str(outcome.history)))
     rows = [tag("tr", tag("td", name, class_="text"), tag("td", value)) for name, value in facts]
@@ -98,21 +110,34 @@ def _details(outcome: Outcome) -> Markup:
 # -------------------------------------------------------------- charts
 
 
-def _charts(outcome: Outcome) -> Markup:
-    seconds = max(outcome.seconds, 1.0)
+def over_time(outcome: Outcome, noun: str, marks: Sequence[Mark] = ()) -> Markup:
+    """Draws the legend and the charts, up to the last of `marks`. `noun` is the page's word for a server."""
+    seconds = max(outcome.seconds, 1.0, *(mark.at for mark in marks))
+    group = max(math.ceil(len(outcome.series) / MOST_POINTS), 1)
+    bands = _bands(outcome.happened, seconds)
+    drawings = {"faults, and the leader": (_roles(outcome, seconds, noun), _roles_height(outcome))}
+    for title, lines in _lines_by_title(outcome, group).items():
+        drawings[title] = _lines(lines, seconds, group, bands), CHART_HEIGHT + 20
+    figures = [_legend(marks)]
+    for title, (drawing, height) in drawings.items():
+        figures.append(_figure(title, join([drawing, *(_mark(mark, seconds, height - 20) for mark in marks)]), height))
+    return join(figures)
+
+
+def _lines_by_title(outcome: Outcome, group: int) -> dict[str, Sequence[_Line]]:
+    """Returns the lines of each chart. Each value covers `group` seconds."""
     series = outcome.series
-    group = max(math.ceil(len(series) / MOST_POINTS), 1)
     parts = [series[start : start + group] for start in range(0, len(series), group)]
     done = [sum(second[0] for second in part) / len(part) for part in parts]
     failed = [float(sum(second[1] for second in part)) for part in parts]
-    p50 = [1e3 * max(second[2] for second in part) for part in parts]
-    p99 = [1e3 * max(second[3] for second in part) for part in parts]
+    # A second without an answer has no latency. A value of 0 would make a hang look quick.
+    p50 = [1e3 * max(second[2] for second in part) or None for part in parts]
+    p99 = [1e3 * max(second[3] for second in part) or None for part in parts]
     gaps = [max(second[5] for second in part) for part in parts]
-    bands = _bands(outcome.happened, seconds)
     wait = "" if outcome.backlog is None else ", including the wait for a free client"
-    charts = {
+    charts: dict[str, Sequence[_Line]] = {
         "answers a second": [("a", done)],
-        f"time of an operation{wait}, ms: p99, p50 below it (each second)": [("b", p99), ("a", p50)],
+        f"time of an answered operation{wait}, ms: p99, p50 below it (each second)": [("b", p99), ("a", p50)],
         "availability: the longest time without any answer, s (each second)": [("bad", gaps)],
     }
     if outcome.backlog is not None:
@@ -121,10 +146,20 @@ def _charts(outcome: Outcome) -> Markup:
         charts["backlog: operations that wait for a free client (end of each second)"] = [("b", most)]
     if any(failed):
         charts["operations without an answer, by second of their call"] = [("bad", failed)]
-    figures = [_figure("faults, and the leader", _roles(outcome, seconds), _roles_height(outcome))]
-    for title, lines in charts.items():
-        figures.append(_figure(title, _lines(lines, seconds, group, bands), CHART_HEIGHT + 20))
-    return join(figures)
+    return charts
+
+
+def _legend(marks: Sequence[Mark]) -> Markup:
+    text_by_kind = {kind: kind for kind in ("fault", "leader", "candidate", "follower", "down")}
+    text_by_kind["leader"] = "leader, with its term"
+    text_by_kind.update((mark.kind, mark.text) for mark in marks)
+    keys = (join([tag("span", class_=f"key {kind}"), text]) for kind, text in text_by_kind.items())
+    return tag("p", *keys, class_="legend soft")
+
+
+def _mark(mark: Mark, seconds: float, height: float) -> Markup:
+    x = _x(mark.at, seconds)
+    return tag("line", class_=mark.kind, x1=x, x2=x, y1=0, y2=height)
 
 
 def _figure(title: str, drawing: Markup, height: float) -> Markup:
@@ -173,8 +208,8 @@ def _time_axis(seconds: float, y: float) -> Markup:
     return join(marks)
 
 
-def _lines(lines: Sequence[tuple[str, Sequence[float]]], seconds: float, group: int, bands: Markup) -> Markup:
-    most = max((value for _, values in lines for value in values), default=0.0)
+def _lines(lines: Sequence[_Line], seconds: float, group: int, bands: Markup) -> Markup:
+    most = max((value or 0.0 for _, values in lines for value in values), default=0.0)
     top = _round_up(most)
     drawn = [bands]
     for part in (0.0, 0.5, 1.0):
@@ -183,16 +218,23 @@ def _lines(lines: Sequence[tuple[str, Sequence[float]]], seconds: float, group: 
         if most or not part:
             drawn.append(_text(f"{top * part:,.10g}", LEFT - 6, y + 4, "end"))
     for kind, values in lines:
-        steps = []
-        for number, value in enumerate(values):
-            y = CHART_HEIGHT - (CHART_HEIGHT - 12) * value / top
-            left, right = _x(number * group, seconds), _x((number + 1) * group, seconds)
-            steps.append(f"{left},{y:.1f} {right},{y:.1f}")
-        if steps:
-            base = f"{_x(len(values) * group, seconds)},{CHART_HEIGHT} {LEFT},{CHART_HEIGHT}"
-            drawn.append(tag("polygon", class_=f"area {kind}", points=" ".join([*steps, base])))
-            drawn.append(tag("polyline", class_=f"line {kind}", points=" ".join(steps)))
+        for has_values, stretch in itertools.groupby(enumerate(values), key=lambda point: point[1] is not None):
+            if not has_values:
+                continue
+            corners: list[tuple[float, float]] = []
+            for number, value in stretch:
+                y = CHART_HEIGHT - (CHART_HEIGHT - 12) * (value or 0.0) / top
+                corners += (_x(number * group, seconds), y), (_x((number + 1) * group, seconds), y)
+            drawn.append(_area(kind, corners))
     return join([*drawn, _time_axis(seconds, CHART_HEIGHT)])
+
+
+def _area(kind: str, corners: Sequence[tuple[float, float]]) -> Markup:
+    """Draws a line through `corners`, which are (x, y), and fills the area below it."""
+    points = " ".join(f"{x},{y:.1f}" for x, y in corners)
+    base = f"{corners[-1][0]},{CHART_HEIGHT} {corners[0][0]},{CHART_HEIGHT}"
+    area = tag("polygon", class_=f"area {kind}", points=f"{points} {base}")
+    return join([area, tag("polyline", class_=f"line {kind}", points=points)])
 
 
 def _round_up(most: float) -> float:
@@ -224,7 +266,7 @@ def _roles_top(outcome: Outcome) -> float:
     return (max(_lanes(outcome.happened), default=0) + 1) * LANE + 6
 
 
-def _roles(outcome: Outcome, seconds: float) -> Markup:
+def _roles(outcome: Outcome, seconds: float, noun: str) -> Markup:
     """Draws the faults, and below them a lane for each node that shows its role over time."""
     drawn = []
     for number, (fault, lane) in enumerate(zip(outcome.happened, _lanes(outcome.happened), strict=True), 1):
@@ -237,7 +279,7 @@ def _roles(outcome: Outcome, seconds: float) -> Markup:
     nodes = int(outcome.settings["nodes"])
     for node in range(nodes):
         y = top + node * LANE
-        drawn.append(_text(f"node {node}", LEFT - 6, y + 13, "end"))
+        drawn.append(_text(f"{noun} {node}", LEFT - 6, y + 13, "end"))
         changes = [(at, role, term) for at, number, role, term in outcome.roles if number == node]
         for number, (at, role, term) in enumerate(changes):
             until = changes[number + 1][0] if number + 1 < len(changes) else seconds
@@ -245,7 +287,7 @@ def _roles(outcome: Outcome, seconds: float) -> Markup:
             if at > seconds or until <= 0:
                 continue
             state = role if role == "down" or not term else f"{role}, term {term}"
-            title = f"node {node}: {state}, from {max(at, 0):.2f} s"
+            title = f"{noun} {node}: {state}, from {max(at, 0):.2f} s"
             drawn.append(_bar(f"role {role}", left, right, y + 1, LANE - 3, title))
             if role == "leader" and right - left > 26:
                 drawn.append(_text(str(term), left + 4, y + 13, "start", "inside leader"))

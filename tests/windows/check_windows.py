@@ -114,7 +114,7 @@ def test_a_scenario_runs_and_serves_its_metrics(lab):
     )
     assert "operations are linearizable" in said
     assert "?" not in said, "a character of the charts has no replacement"
-    assert (lab / ".raftlab" / "leader-churn.html").is_file()
+    assert (lab / ".raftlab" / "scenarios" / "leader-churn-1.html").is_file()
 
 
 def test_the_demo_runs(tmp_path):

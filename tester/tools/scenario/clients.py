@@ -3,9 +3,12 @@
 from __future__ import annotations
 
 from collections import Counter
+from collections.abc import Callable
+from functools import partial
 
 from tester.clusters.raft_cluster import RaftCluster
 from tester.clusters.service_cluster import ReplicatedKVCluster
+from tester.judge.trace.operation_times import OperationTimes
 
 __all__ = ["RaftClients", "StoreClients"]
 
@@ -19,6 +22,7 @@ class StoreClients:
         self._cluster = cluster
         self._clerks = [cluster.clerk() for _ in range(count)]
         self._version_by_key: Counter[str] = Counter()
+        self._has_read_stale = False
 
     def operate(self, client: int) -> str:
         """Does one operation, and returns its outcome."""
@@ -36,15 +40,21 @@ class StoreClients:
     def _get(self, client: int, key: str) -> str:
         least_version = self._version_by_key[key]
         _, version, outcome = self._clerks[client].get(key)
-        if version < least_version:  # check now, because a report explains only the last seconds of a run
-            self._cluster.assert_linearizable()
+        self._has_read_stale = version < least_version
         self._version_by_key[key] = max(self._version_by_key[key], version)
         return outcome
 
+    def check(self) -> None:
+        """Checks the history right after a suspicious result, because a report explains only a run's last seconds."""
+        if self._has_read_stale:
+            self._has_read_stale = False
+            self._cluster.assert_linearizable()
+
+    def last_reads(self) -> list[Callable[[], str]]:
+        """Returns operations of client 0 that read every key once more, which shows a lost write."""
+        return [partial(self._get, 0, key) for key in sorted(self._version_by_key)]
+
     def finish(self) -> None:
-        """Reads every key once more, which shows a lost write, and checks the whole history."""
-        for key in sorted(self._version_by_key):
-            self._get(0, key)
         self._cluster.assert_linearizable()
 
 
@@ -55,8 +65,8 @@ class RaftClients:
         calm_at: a time after the last fault. From then on, a command must be applied as quickly as in a graded test.
     """
 
-    def __init__(self, cluster: RaftCluster, calm_at: float) -> None:
-        self._cluster, self._calm_at = cluster, calm_at
+    def __init__(self, cluster: RaftCluster, times: OperationTimes, calm_at: float) -> None:
+        self._cluster, self._times, self._calm_at = cluster, times, calm_at
         self._leader_by_term = cluster.rafts[0].trace.leaders
 
     def operate(self, client: int) -> str:
@@ -72,12 +82,24 @@ class RaftClients:
     def _is_applied(self, command: int) -> bool:
         """Starts `command`, and waits until its index is applied or a newer leader appears."""
         cluster, term = self._cluster, max(self._leader_by_term, default=0)
-        result = cluster.server(self._leader_by_term[term].source).start_surely(command) if term else None
+        if not term:
+            return False
+        leader, started = self._leader_by_term[term].source, cluster.coordinator.now
+        result = cluster.server(leader).start_surely(command)
         if result is None or not result[2]:
             return False
         index, applied = result[0], cluster.applied
         cluster.wait_until(lambda: index in applied.moments or max(self._leader_by_term) > term, within=2, every=0.001)
-        return index in applied.moments and applied.command(index) == command
+        if index not in applied.moments or applied.command(index) != command:
+            return False
+        self._times.finished_command(leader, index, started=started, now=cluster.coordinator.now)
+        return True
+
+    def check(self) -> None:
+        """Does nothing, because the judge checks each command when it is applied."""
+
+    def last_reads(self) -> list[Callable[[], str]]:
+        return []
 
     def finish(self) -> None:
         """Checks that all servers apply one more command."""

@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
+import itertools
 import os
-import re
 import socket
 from pathlib import Path
 from typing import Annotated
@@ -15,24 +15,24 @@ from labrpc.base.output_paths import DASH_HELP, STDOUT, check_writable, output_p
 from labrpc.errors import UsageError
 from tester.base.material import material_root
 from tester.clusters.run import Options, parse_seed
-from tester.engine.graded import graded_parts
 from tester.engine.nearest_code import nearest_code, own_code
 from tester.engine.pytest_command import run_pytest
 from tester.engine.run_spec import RunSpec
+from tester.scenario.plans import SCENARIOS
 from tester.tools.scenario.settings import OFFERED, Settings
+from tester.tools.scenario.written_part import check_written, latest_written
 from tester.tools.shrink.command import Solution
 
 __all__ = ["register"]
 
 _TEST_FILE = "tests/scenario.py"
-_STUB = re.compile(r"""^ *raise NotImplementedError\(\s*["'](\d[A-Z]):""", re.MULTILINE)
 
 
 def register(app: typer.Typer) -> None:
     app.command(
         "scenario",
-        epilog="Exit codes: 0 if the run passed, 1 if it failed, 2 for a usage error, 3 for an internal error of "
-        "raftlab, and 130 after Ctrl-C.",
+        epilog="Exit codes: 0 if the run passed, 1 if it failed, 2 for a usage error or if the load overloaded the "
+        "servers, 3 for an internal error of raftlab, and 130 after Ctrl-C.",
     )(scenario)
 
 
@@ -44,7 +44,7 @@ def scenario(
         typer.Option(
             help="Run your Raft as in part 2B, 2C (with crashes) or 2D (with snapshots), or your store as in part 4A "
             "or 4B (with snapshots).",
-            show_default="4B if you have written the store, else 2D or 2B",
+            show_default="the latest of 2B, 2D, 4A and 4B that you have written",
         ),
     ] = None,
     seconds: Annotated[
@@ -69,7 +69,9 @@ def scenario(
     report: Annotated[
         Path | None,
         typer.Option(
-            parser=output_path, help=f"Write the page to this file. {DASH_HELP}", show_default=".raftlab/NAME.html"
+            parser=output_path,
+            help=f"Write the page to this file. {DASH_HELP}",
+            show_default="a new file in .raftlab/scenarios",
         ),
     ] = None,
     solution: Solution = None,
@@ -91,9 +93,14 @@ def scenario(
     Settings(scenario=name)  # a misspelt name is refused before the code is compiled
     nearest = solution or nearest_code(Path.cwd(), [])
     options = Options(clock=clock, servers=servers, solution=None if nearest == own_code() else nearest)
+    bundle = options.bundle(instrumented=False)
+    text_by_file = {bundle.files[path]: text for path, text in bundle.sources.items()}
+    if part is None:
+        part = latest_written(text_by_file, needs_snapshots=SCENARIOS[name].must_install)
+    check_written(part.upper(), text_by_file)
     settings = Settings(
         scenario=name,
-        part=_written_part(part, options),
+        part=part.upper(),
         seconds=seconds,
         rate=rate,
         clients=clients,
@@ -112,39 +119,23 @@ def scenario(
     if not test_file.is_file():
         raise UsageError(f"{test_file} is missing; copy it from a fresh copy of the lab")
 
-    console = Console(stderr=report == STDOUT)
+    console = Console(highlight=False, stderr=report == STDOUT)
+    console.print(f"Running {settings.subject}; --part chooses another part.", soft_wrap=True)
     arguments = RunSpec(f"{test_file}::test_scenario[{settings}]", parse_seed(seed), options).arguments()
     arguments += ["-p", "raftlab.plain_imports", "-p", "tester.plugin.scenario", "-p", "no:xdist"]
     arguments += ["-qq", "--capture=no", "--no-header", "--no-summary", f"--scenario-port={metrics_port}"]
     arguments.append(f"--color={'yes' if console.is_terminal and not console.no_color else 'no'}")
-    arguments.append(f"--scenario-page={report or Path('.raftlab', f'{name}.html')}")
+    arguments.append(f"--scenario-page={report or _new_page(name)}")
     if fast:
         arguments.append("--scenario-fast")
     code = run_pytest(arguments)
     raise typer.Exit(2 if code in (4, 5) else code)  # pytest's codes for a usage error
 
 
-def _written_part(wanted: str | None, options: Options) -> str:
-    """Returns the part to run. Raises `UsageError` if the code still has a stub of that part from the starter code."""
-    bundle = options.bundle(instrumented=False)
-    file_by_part = {part: bundle.files[path] for path, text in bundle.sources.items() for part in _STUB.findall(text)}
-    if "kvraft/replicated_server.py" not in bundle.files.values():
-        file_by_part["4A"] = ""
-    if wanted is None:
-        # Nobody writes the snapshots of 2D or 4B for a lab that lacks these parts.
-        in_lab = graded_parts()
-        if "4A" not in file_by_part and "4A" in in_lab:
-            wanted = "4B" if "4B" in in_lab else "4A"
-        else:
-            wanted = "2D" if "2D" not in file_by_part and "2D" in in_lab else "2B"
-    part = wanted.upper()
-    # The starter code has no stubs for parts 2C and 4B, which only extend earlier methods.
-    needed = {"2C": "2B", "4B": "4A"}.get(part, part)
-    if needed in file_by_part:
-        sign = f"{file} still raises NotImplementedError" if (file := file_by_part[needed]) else "there is no store"
-        remedy = "write it, and delete any stub that you do not use" if file else "choose --part 2B, 2C or 2D"
-        raise UsageError(f"part {needed} is not written yet ({sign}); {remedy}")
-    return part
+def _new_page(name: str) -> Path:
+    """Returns a file that does not exist yet, so that the user can compare the pages of several runs."""
+    pages = (Path(".raftlab", "scenarios", f"{name}-{number}.html") for number in itertools.count(1))
+    return next(page for page in pages if not os.path.lexists(page))
 
 
 def _check_port(port: int, *, fast: bool) -> None:

@@ -25,10 +25,11 @@ class Fault:
     step: Step
     targets: list[int]
 
-    @property
-    def text(self) -> str:
+    def text(self, roles: Sequence[str]) -> str:
+        """Describes the fault. It names the target's actual role, because there may be no leader to strike."""
         numbers = ", ".join(map(str, self.targets))
-        names = {"leader": f"leader {numbers}", "follower": f"follower {numbers}", "minority": f"minority ({numbers})"}
+        by_role = f"{roles[self.targets[0]]} {numbers}"
+        names = {"leader": by_role, "follower": by_role, "minority": f"minority ({numbers})"}
         return self._kind.text.format(names.get(self.step.target, f"server {numbers}"))
 
     def inject(self) -> None:

@@ -7,10 +7,10 @@ from dataclasses import dataclass, fields
 import msgspec
 
 from labrpc.errors import UsageError
-from tester.base.text import listed
+from tester.base.text import listed, shortened
 from tester.scenario.plans import SCENARIOS, Step, make_plan
 
-__all__ = ["OFFERED", "Settings"]
+__all__ = ["MOST_OPERATIONS", "OFFERED", "Settings"]
 
 OFFERED = {
     "leader-churn": "The leader crashes again and again.",
@@ -24,6 +24,17 @@ OFFERED = {
     "frozen-node": "A server is paused for several seconds, and then continues.",
 }
 """The service's scenarios that need nothing but what the handouts ask for, each with a description."""
+
+MOST_OPERATIONS = 100_000
+"""The most operations of a run. The history and the judge keep about 3 kB for each."""
+
+_SUBJECT_BY_PART = {
+    "2B": "your Raft, with disconnections instead of crashes",
+    "2C": "your Raft, without snapshots",
+    "2D": "your Raft, with snapshots",
+    "4A": "your store, without snapshots",
+    "4B": "your store, with snapshots",
+}
 
 _LONGEST_BY_PART = {"2B": 600, "2C": 60, "2D": 600, "4A": 60, "4B": 600}
 """The most seconds of a run. A part that saves its log but takes no snapshots gets slower with every entry."""
@@ -57,9 +68,19 @@ class Settings:
             raise UsageError(f"--part {self.part} has no scenarios; choose one of {', '.join(_LONGEST_BY_PART)}")
         for name, (least, most) in {"seconds": (1, _LONGEST_BY_PART[self.part]), **_BOUNDS}.items():
             if not least <= (value := getattr(self, name)) <= most:
-                raise UsageError(f"--{name.replace('_', '-')} {value:g} is out of range; give {least:g} to {most:g}")
-        if SCENARIOS[self.scenario].must_install and not self.has_snapshots:
-            raise UsageError(f"{self.scenario} needs the snapshots of part 2D or 4B; choose another scenario")
+                given = f"--{name.replace('_', '-')} {shortened(str(value).removesuffix('.0'), 20)}"
+                in_part = f" in part {self.part}" if name == "seconds" else ""
+                raise UsageError(f"{given} is out of range{in_part}; give {least:g} to {most:g}")
+        if (operations := self.rate * self.seconds) > MOST_OPERATIONS:
+            raise UsageError(
+                f"--rate {self.rate:g} for {self.seconds} s makes {operations:,.0f} operations, but a run keeps at "
+                f"most {MOST_OPERATIONS:,} in memory; lower --rate or --seconds"
+            )
+
+    @property
+    def subject(self) -> str:
+        """The part, and what runs in it."""
+        return f"part {self.part} ({_SUBJECT_BY_PART[self.part]})"
 
     @property
     def has_store(self) -> bool:

@@ -2,12 +2,15 @@
 
 from __future__ import annotations
 
+import math
 import random
 from bisect import bisect_right
 from collections import Counter
 from collections.abc import Callable
+from functools import partial
+from typing import NamedTuple
 
-from labrpc.wire.journal import Booted, Saving, Sent, Stopped
+from labrpc.wire.journal import Applied, Booted, Saving, Sent, Stopped
 from tester.clusters.raft_cluster import ELECTION_TIMEOUT, RaftCluster
 from tester.clusters.run import Run
 from tester.clusters.service_cluster import ReplicatedKVCluster
@@ -20,9 +23,10 @@ from tester.scenario.recoveries import Happened
 from tester.scenario.screen import ServerState
 from tester.tools.scenario.clients import RaftClients, StoreClients
 from tester.tools.scenario.faults import Fault
-from tester.tools.scenario.settings import Settings
+from tester.tools.scenario.settings import MOST_OPERATIONS, Settings
+from tester.tools.scenario.stopwatch import Stopwatch
 
-__all__ = ["Stage", "WatchedRun"]
+__all__ = ["Call", "Stage", "WatchedRun"]
 
 __tracebackhide__ = True
 
@@ -41,14 +45,26 @@ class WatchedRun(Run):
     on_tick: Callable[[Stage], None]
 
 
+class Call(NamedTuple):
+    """When an operation was due, and when a client called it."""
+
+    due: float
+    called: float
+
+
 class Stage:
     """The cluster of one run, and what has happened to it. Times are those of the run, in seconds.
 
     Attributes:
         roles: see `Outcome.roles`. A role is the one that the server's messages show.
         load_began: when the first operation could be due, or None if the cluster is not ready yet.
-        costs: during the load, the "rpcs" between servers, their "bytes", and the "saves".
+        load_ends: when the last operation can be due.
+        ended_at: when the run ended, whether it passed, failed or was stopped.
+        costs: from the start of the load to its latest answer, the "rpcs" between servers, their "bytes", and the
+            "saves".
         backlog: the number of operations that waited for a free client, at the end of each second.
+        call_by_client: the operations that have no answer yet.
+        last_work_at: when a server last saved its state or applied an entry.
     """
 
     def __init__(self, run: Run, settings: Settings) -> None:
@@ -59,17 +75,22 @@ class Stage:
         self.faults: list[Happened] = []
         self.roles: list[tuple[float, int, str, int]] = []
         self.load_began: float | None = None
+        self.load_ends: float = settings.seconds
+        self.ended_at = self.last_work_at = 0.0
+        self.call_by_client: dict[int, Call] = {}
+        self.times = Stopwatch(self.cluster.journal).times
         self.costs: Counter[str] = Counter()
+        self._costs_so_far: Counter[str] = Counter()
         self.has_sent_a_snapshot = False
         self.backlog: list[int] = []
         self._traces = self.cluster.rafts[0].trace.servers
         self._role_by_server: dict[str, tuple[str, int]] = {}
         self._due_times: list[float] = []
         self._begun = 0
-        self._is_loaded = False
         for server in self.cluster.names:
             self._note_role(server)
         self.cluster.journal.subscribe(self._on_event, [Sent, Saving, Booted, Stopped])
+        self.cluster.journal.subscribe(self._on_work, [Saving, Applied])
 
     @property
     def servers(self) -> list[ServerState]:
@@ -87,10 +108,17 @@ class Stage:
         Raises:
             AssertionError: the code under test has broken a rule.
         """
+        try:
+            self._play()
+        finally:
+            self._count_the_rest()
+
+    def _play(self) -> None:
         cluster, settings = self.cluster, self.settings
         cluster.spawn(self._tick)
         cluster.one_leader()
-        clients: RaftClients | StoreClients = RaftClients(cluster, calm_at=settings.seconds + _DRAIN_SECONDS)
+        calm_at = settings.seconds + _DRAIN_SECONDS
+        clients: RaftClients | StoreClients = RaftClients(cluster, self.times, calm_at)
         if isinstance(cluster, ReplicatedKVCluster):
             clients = StoreClients(cluster, settings.clients)
         self._begin_load()
@@ -98,12 +126,20 @@ class Stage:
         self._inject_faults()
         for task in tasks:
             task.join()
-        cluster.sleep(max(settings.seconds - cluster.now, 0))
-        self.backlog.append(self.waiting)
-        self._is_loaded = False
+        cluster.sleep(max(self.load_ends - cluster.now, 0))
+        for read in clients.last_reads():
+            self._call(0, Call(cluster.now, cluster.now), read)
+            clients.check()
         clients.finish()
         cluster.rafts[0].begin_script(TraceListener())
         calm.converge(cluster)
+
+    def _count_the_rest(self) -> None:
+        """Counts the operations that are in flight, or that still wait for a client, when the run ends."""
+        self.ended_at = self.cluster.now
+        for call in self.call_by_client.values():
+            self.statistics.count("UNAVAILABLE", call.due, call.called, None)
+        self.backlog += [self.waiting] * max(math.ceil(self.ended_at) - len(self.backlog), 1)
 
     def _tick(self) -> None:
         """Shows the run to its viewer. It ticks without a viewer too, so that the run is the same."""
@@ -117,7 +153,7 @@ class Stage:
     def _begin_load(self) -> None:
         """Draws the times at which operations are due. They are independent of each other, as in real life."""
         self.load_began = due = self.cluster.now
-        self._is_loaded = True
+        self._costs_so_far.clear()
         # As in a storm, the time limit of a call starts only when the faults are over.
         self.cluster.coordinator.calls_wait_until_ns = round(self.settings.seconds * 1e9)
         arrivals = random.Random(self._run.seed)
@@ -126,10 +162,15 @@ class Stage:
 
     def _next_due(self) -> float | None:
         """Takes the next operation from the queue of all clients. Returns when it is due, or None at the end."""
-        now, end = self.cluster.now, self.settings.seconds
+        now = self.cluster.now
         if not self.settings.rate:
-            return now if now < end else None
-        if self._begun == len(self._due_times) or now >= end + _DRAIN_SECONDS:
+            if self._begun == MOST_OPERATIONS:  # `Settings` refuses a fixed rate that would get here
+                self.load_ends = min(self.load_ends, now)
+            if now >= self.load_ends:
+                return None
+            self._begun += 1
+            return now
+        if self._begun == len(self._due_times) or now >= self.load_ends + _DRAIN_SECONDS:
             return None
         self._begun += 1
         return self._due_times[self._begun - 1]
@@ -137,18 +178,29 @@ class Stage:
     def _work(self, clients: RaftClients | StoreClients, client: int) -> None:
         while (due := self._next_due()) is not None:
             self.cluster.sleep(max(due - self.cluster.now, 0))
-            called = self.cluster.now
-            outcome = clients.operate(client)
-            self.statistics.count(outcome, min(due, called), called, self.cluster.now)
+            call = Call(min(due, self.cluster.now), self.cluster.now)
+            outcome = self._call(client, call, partial(clients.operate, client))
+            self.statistics.count(outcome, call.due, call.called, self.cluster.now)
+            self.costs = self._costs_so_far.copy()
+            clients.check()
+
+    def _call(self, client: int, call: Call, operation: Callable[[], str]) -> str:
+        self.call_by_client[client] = call
+        outcome = operation()
+        del self.call_by_client[client]  # not reached if the run ends first
+        return outcome
 
     def _inject_faults(self) -> None:
         cluster = self.cluster
         for number, step in enumerate(self._plan):
             cluster.sleep(max(step.at - cluster.now, 0))
+            if step.at > self.load_ends:
+                return
             targets = step.targets(random.Random(step.draw), cluster.n, range(cluster.n), self._newest_leader)
             fault = Fault(cluster, self.settings, step, targets)
-            if cluster.coordinator.streams.event("event/storm/fault", number, fault.text):  # a shrunk run may omit it
-                self.faults.append(happened := Happened(step, targets, cluster.now, cluster.now, text=fault.text))
+            text = fault.text([server.role for server in self.servers])
+            if cluster.coordinator.streams.event("event/storm/fault", number, text):  # a shrunk run may omit it
+                self.faults.append(happened := Happened(step, targets, cluster.now, cluster.now, text=text))
                 fault.inject()
                 happened.ended = cluster.now
 
@@ -165,14 +217,17 @@ class Stage:
         if server not in self.cluster.names:
             return
         self._note_role(server)
-        if self._is_loaded and isinstance(event, Saving):
-            self.costs["saves"] += 1
-        elif self._is_loaded and isinstance(event, Sent) and event.target in self.cluster.names:
-            self.costs["bytes"] += len(event.payload)
+        if isinstance(event, Saving):
+            self._costs_so_far["saves"] += 1
+        elif isinstance(event, Sent) and event.target in self.cluster.names:
+            self._costs_so_far["bytes"] += len(event.payload)
             if not event.reply_to:
-                self.costs["rpcs"] += 1
+                self._costs_so_far["rpcs"] += 1
             if event.method == INSTALL:
                 self.has_sent_a_snapshot = True
+
+    def _on_work(self, event: Saving | Applied) -> None:
+        self.last_work_at = event.at / 1e9
 
     def _note_role(self, server: str) -> None:
         trace = self._traces[server]

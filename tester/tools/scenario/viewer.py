@@ -2,25 +2,39 @@
 
 from __future__ import annotations
 
+import math
+import os
 import time
+from collections import deque
+from collections.abc import Iterator
+from dataclasses import replace
 from pathlib import Path
+from urllib.parse import quote
 
 from prometheus_client import CollectorRegistry, start_http_server
 from rich.console import Console
 from rich.text import Text
 
-from labrpc.base.output_paths import STDOUT, name_of
-from tester.scenario.outcome import Outcome
-from tester.scenario.report import write_report
-from tester.scenario.screen import Moment, Screen
+from labrpc.base.output_paths import STDOUT, name_of, write_output
+from tester.base.shell_words import relative
+from tester.base.text import clauses, shortened
+from tester.report.failures.log_lines import ESCAPES
+from tester.scenario.screen import Moment, Screen, line, overview
 from tester.tools.scenario.metrics import StageMetrics
+from tester.tools.scenario.page import page_html
 from tester.tools.scenario.stage import Stage
-from tester.tools.scenario.summary import outcome_of, summary, verdict_so_far
+from tester.tools.scenario.summary import Ending, Summary, Table
 
 __all__ = ["Viewer"]
 
 _CATCH_UP_SECONDS = 0.5
 """A run that has fallen behind the wall clock makes up for at most this much time. Otherwise it would race."""
+
+_MOST_RECOVERIES = 3
+_MOST_PRINTED_LINES = 2000
+_LONGEST_PRINTED_LINE = 500
+_TITLE_COLUMNS = 20
+_COLOUR_BY_LABEL = {"PASSED": "green", "FAILED": "red"}
 
 
 class Viewer:
@@ -35,6 +49,13 @@ class Viewer:
         self._began = self._elapsed = 0.0
         self._lag = 0.0
         """The wall time that the run has lost for good, because this computer could not keep up."""
+        self._printed_lines: deque[str] = deque(maxlen=_MOST_PRINTED_LINES)
+        self._printed_count = 0
+
+    def keep_printed(self, text: str) -> None:
+        """Keeps a line that the code under test has printed, for the page. It would destroy the live screen."""
+        self._printed_lines.append(shortened(ESCAPES.sub("", text), _LONGEST_PRINTED_LINE))
+        self._printed_count += 1
 
     def tick(self, stage: Stage) -> None:
         if self.stage is None:
@@ -74,28 +95,70 @@ class Viewer:
             backlog=stage.waiting,
         )
 
-    def sum_up(self, *, was_stopped: bool) -> None:
-        """Prints the summary of a run that has passed, or that the user has stopped, and writes its page."""
-        if (stage := self.stage) is None or stage.load_began is None:
-            return
-        verdict = verdict_so_far(stage, is_checked=not was_stopped)
-        outcome = outcome_of(stage, verdict)
+    def sum_up(self, ending: Ending, *, report: str = "", failure_page: Path | None = None) -> None:
+        """Prints the summary, followed by the `report` of a failure, and writes the page."""
+        # A run that ends while its servers start has no figures.
+        summary = None if self.stage is None else self._print_summary(self.stage, ending)
+        if report:
+            print(report, file=self.console.file)
+        if summary is not None:
+            self._write_page(summary, failure_page)
+
+    def _print_summary(self, stage: Stage, ending: Ending) -> Summary:
+        summary = Summary.of(stage, ending)
         if self._lag > 1:
             slow_motion = f"This computer could not keep up, and needed {self._elapsed:.0f} s"
-            outcome.notes.append(f"{slow_motion}. The figures are the same.")
-        label = (" STOPPED ", "bold reverse yellow") if was_stopped else (" PASSED ", "bold reverse green")
-        facts = f"no rule broken; {verdict.detail}" if verdict.kept else verdict.detail
-        self.console.print(Text.assemble(label, (f" {stage.settings.scenario}: ", "bold"), facts))
-        for row in summary(stage, outcome, self._moment(stage)):
+            summary.notes.append(f"{slow_motion}. The figures are the same.")
+        if count := self._printed_count:
+            kept = f"the last {_MOST_PRINTED_LINES:,}" if count > _MOST_PRINTED_LINES else "the output"
+            summary.notes.append(
+                f"Your code printed {count:,} line{'s' if count > 1 else ''}; the page ends with {kept}."
+            )
+        until = summary.outcome.seconds if ending.label == "PASSED" else summary.ended_at
+        for row in _lines_of(summary, replace(self._moment(stage), now=until)):
             self.console.print(row)
-        self.write_page(outcome)
+        return summary
 
-    def write_page(self, outcome: Outcome) -> None:
+    def _write_page(self, summary: Summary, failure_page: Path | None) -> None:
+        url = "" if failure_page is None else self._url_of(failure_page)
         try:
-            self._page.parent.mkdir(exist_ok=True)
-            write_report(outcome, self._page)
+            self._page.parent.mkdir(parents=True, exist_ok=True)
+            write_output(self._page, page_html(summary, failure_url=url, printed=self._printed_lines))
         except OSError as error:
             self.console.print(Text(f"cannot write {name_of(self._page)}: {error.strerror}"), soft_wrap=True)
             return
-        words = f"Seed {outcome.settings['seed']}. Charts of the run: "
-        self.console.print(Text.assemble((words, "dim"), (name_of(self._page), "underline")), soft_wrap=True)
+        words = Text.assemble(("Charts of the run: ", "dim"), (name_of(self._page), "underline"))
+        self.console.print(words, soft_wrap=True)
+
+    def _url_of(self, file: Path) -> str:
+        """Returns a relative link if possible, because a browser in Windows sees the files of WSL at other paths."""
+        link = relative(file.resolve(), self._page.resolve().parent)
+        return file.resolve().as_uri() if self._page == STDOUT or Path(link).is_absolute() else quote(os.fsencode(link))
+
+
+def _lines_of(summary: Summary, moment: Moment) -> Iterator[Text]:
+    ending = summary.ending
+    label = f" {ending.label} ", f"bold reverse {_COLOUR_BY_LABEL.get(ending.label, 'yellow')}"
+    # The report that follows a failure has the rest of a long verdict.
+    detail = clauses(ending.detail)[0].removesuffix(";") if ending.label == "FAILED" else ending.detail
+    yield from (line(), *overview(moment), line())
+    yield Text.assemble(label, (f" {moment.scenario}: ", "bold"), detail)
+    yield from (Text(summary.settings, "dim"), line())
+    for table in summary.tables:
+        yield from (*_table_lines(table), line())
+    yield from (line(title.ljust(_TITLE_COLUMNS + 3), (text, "bold")) for title, text in summary.counts)
+    yield line()
+    faults = sorted(summary.outcome.happened, key=lambda fault: math.inf if fault.recovery is None else fault.recovery)
+    if slowest_faults := faults[::-1][:_MOST_RECOVERIES]:
+        yield from _table_lines(summary.recoveries(f"the slowest recoveries of {len(faults)}", slowest_faults))
+        yield line((summary.footnote(slowest_faults), "dim"))
+    yield from (Text(warning, "yellow") for warning in summary.warnings)
+    yield from (Text(note, "dim") for note in summary.notes)
+
+
+def _table_lines(table: Table) -> Iterator[Text]:
+    title_width, *widths = (max(map(len, column)) for column in zip(table.heads, *table.rows, strict=True))
+    for row in (table.heads, *table.rows):
+        title = row[0].ljust(max(title_width, _TITLE_COLUMNS))
+        cells = "".join(cell.rjust(width + 3) for cell, width in zip(row[1:], widths, strict=True))
+        yield line((title + cells, "dim")) if row is table.heads else line(title, (cells, "bold"))

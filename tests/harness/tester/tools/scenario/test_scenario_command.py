@@ -9,6 +9,7 @@ from unittest import mock
 
 import pytest
 
+from tester.judge.progress import APPLIED_IN_TIME
 from tester.tools.scenario import viewer
 from tester.tools.scenario.settings import OFFERED
 from tester.tools.scenario.stage import Stage
@@ -19,6 +20,7 @@ from tests.harness.solutions import NOT_OF_THE_LAB, plant_mutant
 from tests.harness.verdicts import golden
 
 SMALL = "--seconds", "7", "--rate", "20", "--clients", "3", "--nodes", "3"
+PAGE = Path(".raftlab/scenarios/leader-churn-1.html")
 
 
 @pytest.fixture(autouse=True)
@@ -27,7 +29,7 @@ def in_an_empty_folder(tmp_path, monkeypatch):
 
 
 def summary_in(printed: str) -> str:
-    return printed[printed.index(" PASSED ") :].rstrip()
+    return printed[printed.index("     fault ") :].rstrip()
 
 
 @pytest.mark.smoke("tester scenario")
@@ -35,9 +37,10 @@ def test_a_run_prints_its_faults_and_a_summary_and_writes_a_page():
     code, printed = run_tester("scenario", "leader-churn", "--fast", *SMALL)
 
     assert code == 0
+    assert printed.startswith("Running part 4B")
     assert "2.0 s  begins: leader" in printed
     golden(summary_in(printed))
-    page = Path(".raftlab/leader-churn.html").read_text()
+    page = PAGE.read_text()
     assert_loads_nothing(page)
     assert Page(page).tags.count("svg") == 5
 
@@ -63,10 +66,11 @@ class WallClock:
 @pytest.mark.slow
 @pytest.mark.parametrize(("step", "wall_seconds"), [(0.001, 7), (0.05, 14)], ids=["fast computer", "slow computer"])
 def test_a_run_waits_for_the_wall_clock_and_has_the_figures_of_a_fast_run(monkeypatch, step, wall_seconds):
-    of_fast_run = summary_in(run_tester("scenario", "leader-churn", "--fast", *SMALL)[1]).splitlines()
+    command = "scenario", "leader-churn", "--report", "run.html", *SMALL
+    of_fast_run = summary_in(run_tester(*command, "--fast")[1]).splitlines()
     monkeypatch.setattr(viewer, "time", clock := WallClock(step))
 
-    lines = summary_in(run_tester("scenario", "leader-churn", *SMALL)[1]).splitlines()
+    lines = summary_in(run_tester(*command)[1]).splitlines()
 
     assert clock.now == pytest.approx(wall_seconds, abs=0.2)
     assert [line for line in lines if "could not keep up" not in line] == of_fast_run
@@ -86,7 +90,7 @@ def test_a_failure_is_reported_and_drawn_and_its_replay_command_shrinks_it(tmp_p
     assert code == 1
     assert "a get saw an outdated version" in printed
     assert "points" not in printed
-    assert "Broken: partition-leader" in Path(".raftlab/partition-leader.html").read_text()
+    assert "FAILED partition-leader" in Path(".raftlab/scenarios/partition-leader-1.html").read_text()
     [replay] = (line for line in printed.splitlines() if line.startswith("replay   pytest "))
     code, shrunk = run_tester("shrink", *shlex.split(replay)[2:], "--budget", "3runs")
     assert code == 0
@@ -95,19 +99,36 @@ def test_a_failure_is_reported_and_drawn_and_its_replay_command_shrinks_it(tmp_p
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize(("rate", "is_heavy"), [("100", False), ("0", True), ("101", True)])
-def test_a_missed_time_limit_under_a_heavy_load_may_be_overload(monkeypatch, rate, is_heavy):
+@pytest.mark.parametrize(
+    ("rate", "idle_seconds", "code", "label"),
+    [("100", 0, 1, "FAILED"), ("0", 0, 2, "OVERLOADED"), ("101", 0, 2, "OVERLOADED"), ("101", 6, 1, "FAILED")],
+    ids=["default load", "no fixed rate", "higher rate", "stuck under a higher rate"],
+)
+def test_busy_servers_under_a_heavy_load_are_not_blamed_for_a_time_limit(monkeypatch, rate, idle_seconds, code, label):
     def play(stage):
-        stage.cluster.spawn(stage._tick)
-        stage.cluster.disconnect(0, 1, 2)
-        stage.cluster.one_leader()
+        cluster = stage.cluster
+        cluster.spawn(stage._tick)
+        stage.load_began = cluster.now
+        cluster.one(cluster.command(), 3)
+        cluster.sleep(idle_seconds)
+        raise APPLIED_IN_TIME.failed("too late")
 
-    monkeypatch.setattr(Stage, "play", play)
+    monkeypatch.setattr(Stage, "_play", play)
 
     with mock.patch("tester.plugin.report._keep", return_value=[]):
-        code, printed = run_tester("scenario", "leader-churn", "--fast", "--part", "2B", "--rate", rate)
+        result = run_tester("scenario", "leader-churn", "--fast", "--part", "2B", "--nodes", "3", "--rate", rate)
 
-    assert (code, "can overload even a correct solution" in printed) == (1, is_heavy)
+    assert result[0] == code
+    assert f" {label}  leader-churn" in result[1]
+    assert ("too late" in result[1]) is (label == "FAILED")
+
+
+@pytest.mark.slow
+def test_a_missed_rate_is_stated_without_advice():
+    code, printed = run_tester("scenario", "leader-churn", "--fast", *SMALL, "--rate", "100", "--clients", "1")
+
+    assert code == 0
+    golden(" ".join(printed[printed.index("Rate missed") : printed.index("Simulated:")].split()))
 
 
 @pytest.mark.slow
@@ -125,7 +146,7 @@ def test_ctrl_c_prints_the_summary_so_far():
         run.expect(pexpect.EOF)
 
     assert run.exitstatus == 130
-    assert "ended early" in Path(".raftlab/leader-churn.html").read_text()
+    assert "STOPPED leader-churn" in PAGE.read_text()
 
 
 @pytest.mark.slow
@@ -135,7 +156,7 @@ def test_a_page_that_cannot_be_written_does_not_spoil_the_result():
     code, printed = run_tester("scenario", "leader-churn", "--fast", "--part", "2b", *SMALL)
 
     assert code == 0
-    assert "cannot write .raftlab/leader-churn.html" in printed
+    assert f"cannot write {PAGE}" in printed
 
 
 @pytest.mark.parametrize(
@@ -152,7 +173,8 @@ def test_a_page_that_cannot_be_written_does_not_spoil_the_result():
         "unreliable --nodes 2",
         "unreliable --network-ms 0",
         "unreliable --seed x",
-        "snapshot-catch-up --part 4A",
+        "unreliable --rate 1500 --seconds 600",
+        pytest.param(f"unreliable --seconds {10**400}", id="400 digits"),
         "slow-disk --clock real",
         "unreliable --clock real --fast",
         "unreliable --fast --metrics-port 9100",
@@ -192,7 +214,12 @@ def test_a_lab_runs_the_latest_part_that_is_written(tmp_path):
     assert code == 2
     golden(printed.rstrip())
     solve("raft")
-    assert "commands in part 2D" in scenario()[1]
+    assert "Running part 2D" in scenario()[1]
     assert "part 4A is not written yet" in scenario("--part", "4B")[1]
     solve("kvraft")
-    assert "operations are linearizable" in scenario()[1]
+    assert "Running part 4B" in scenario()[1]
+    store = Path("lab/kvraft/store.py")
+    store.write_text(store.read_text().partition("    def snapshot(")[0])
+    code, printed = scenario()
+    assert (code, "Running part 4A" in printed) == (0, True)
+    assert len(list(PAGE.parent.iterdir())) == 3, "each run keeps its page"

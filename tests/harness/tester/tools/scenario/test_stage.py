@@ -1,6 +1,7 @@
 """Scenarios on a simulated cluster: their verdicts, their figures and their metrics."""
 
 import math
+import re
 import runpy
 from collections import Counter
 from itertools import pairwise
@@ -13,17 +14,18 @@ from labrpc.base.verdict import Verdict
 from labrpc.errors import UsageError
 from labrpc.wire.journal import Faulted, Saving, Sent, Stopped
 from tester.clusters.run import Options, Run
-from tester.scenario.outcome import Promise
+from tester.tools.scenario import stage as stage_module
+from tester.tools.scenario.clients import StoreClients
 from tester.tools.scenario.metrics import StageMetrics
 from tester.tools.scenario.settings import OFFERED, Settings
 from tester.tools.scenario.stage import Stage, WatchedRun
-from tester.tools.scenario.summary import outcome_of
+from tester.tools.scenario.summary import Ending, Summary, outcome_of
 from tests.harness.conftest import ROOT
 from tests.harness.marks import weekly
 from tests.harness.own_pytest import run_tester
 from tests.harness.solutions import plant_mutant
 
-HELD = Promise("", True, "")
+PASSED = Ending("PASSED", "")
 
 
 @pytest.fixture
@@ -59,6 +61,17 @@ def test_a_misspelt_name_of_a_test_is_refused(text):
         Settings.parse(text)
 
 
+@pytest.mark.parametrize("name", OFFERED)
+def test_a_run_that_is_too_short_is_told_the_shortest_length(name):
+    with pytest.raises(UsageError) as refusal:
+        Settings(scenario=name, seconds=1).plan(1)
+    shortest = int(re.findall(r"--seconds (\d+)", str(refusal.value))[0])
+
+    assert Settings(scenario=name, seconds=shortest).plan(1)
+    with pytest.raises(UsageError):
+        Settings(scenario=name, seconds=shortest - 1).plan(1)
+
+
 # -------------------------------------------------------------- verdicts
 
 
@@ -66,17 +79,14 @@ def test_a_misspelt_name_of_a_test_is_refused(text):
 @pytest.mark.parametrize("name", OFFERED)
 @pytest.mark.parametrize("part", ["4B", *weekly("2B", "2D")])
 def test_the_reference_passes(staged, part, name):
-    if (part, name) == ("2B", "snapshot-catch-up"):
-        with pytest.raises(UsageError, match="needs the snapshots"):
-            staged(f"{name},part={part}")
-        return
     stage = played(staged(f"{name},part={part},seconds=12,rate=50"))
 
     events = Counter(type(event) for event in stage.cluster.journal if type(event) is not Faulted or event.at)
     assert events[Faulted] + events[Stopped], "no fault took place"
     assert stage.statistics.outcomes.total() > 450
     assert not (part == "2B" and events[Stopped]), "a Raft of part 2B cannot survive a crash"
-    assert stage.has_sent_a_snapshot or name != "snapshot-catch-up"
+    if name == "snapshot-catch-up":
+        assert stage.has_sent_a_snapshot is (part != "2B")
 
 
 @pytest.mark.slow
@@ -97,6 +107,9 @@ def test_a_mistake_fails_soon_after_it_shows(staged, tmp_path, mutant, settings,
 
     assert Verdict.of(caught.value).rule == rule
     assert stage.cluster.now < 10
+    if history := stage.cluster.operations():
+        assert len(stage.call_by_client) == sum(operation.return_time is None for operation in history[1])
+    assert len(outcome_of(stage, Ending("FAILED", "")).series) == math.ceil(stage.cluster.now)
 
 
 @pytest.mark.slow
@@ -106,7 +119,7 @@ def test_a_long_queue_for_a_lock_is_no_failure(staged, tmp_path):
 
     stage = played(staged("slow-disk,part=2C,seconds=10,clients=50,rate=0,nodes=3", seed=3, solution=tmp_path))
 
-    assert outcome_of(stage, HELD).whole_times_from_call.largest > 2
+    assert outcome_of(stage, PASSED).whole_times_from_call.largest > 2
 
 
 @pytest.mark.slow
@@ -138,10 +151,10 @@ def test_the_figures_equal_a_count_from_the_journal_and_the_history(staged):
     answers = sorted(op.return_time for op in history)
     longest_gap = max(later - earlier for earlier, later in pairwise(answers))
 
-    outcome = outcome_of(stage, HELD)
+    outcome = outcome_of(stage, PASSED)
 
     assert outcome.outcomes == Counter(operation.output.err for operation in history)
-    assert outcome.throughput[1] == sum(answer < 8e9 for answer in answers) / 8
+    assert outcome.throughput[1] == sum(answer < 8e9 for answer in answers) / (8 - stage.load_began)
     assert outcome.throughput[0] == sum(answer >= 5e9 and answer < 8e9 for answer in answers) / 3
     for percent in (50, 99, 100):
         assert outcome.whole_times.percentile(percent) == pytest.approx(percentile(durations, percent), rel=0.005)
@@ -165,14 +178,67 @@ def costs_between(stage: Stage, begin: float, end: float) -> dict:
 def test_an_operation_takes_its_round_trips_and_saves(staged, network_ms, disk_ms):
     settings = f"leader-churn,seconds=7,rate=10,clients=1,nodes=3,network_ms={network_ms},disk_ms={disk_ms}"
 
-    times = outcome_of(played(staged(settings)), HELD).times
+    times = outcome_of(played(staged(settings)), PASSED).times
 
     assert times.percentile(50) == pytest.approx((4 * network_ms + 2 * disk_ms) / 1e3, rel=0.2)
 
 
 @pytest.mark.slow
+@pytest.mark.parametrize("part", ["4A", "2C"])
+def test_the_steps_at_the_leader_are_its_save_and_a_round_trip_with_a_save(staged, part):
+    stage = played(staged(f"leader-churn,part={part},seconds=7,rate=20,clients=3,nodes=3"))
+
+    assert [step / 1e6 for step in stage.times.typical()] == pytest.approx([1, 11, 0], abs=1.5)
+
+
+@pytest.mark.slow
+def test_a_late_answer_is_found_while_other_operations_pass(staged, tmp_path):
+    """This `submit` sleeps for 50 ms. Meanwhile the leader sends and applies the entries of several other clients."""
+    stage = played(staged("leader-churn,seconds=7,nodes=3", solution=plant_mutant("slow-submit", tmp_path)))
+
+    _, to_apply, to_answer = (step / 1e6 for step in stage.times.typical())
+
+    assert to_apply == pytest.approx(11, abs=2)
+    assert to_answer == pytest.approx(38, abs=4)
+
+
+@pytest.mark.slow
+def test_a_load_without_a_rate_ends_at_the_limit_and_a_part_of_a_second_has_its_throughput(staged, monkeypatch):
+    monkeypatch.setattr(stage_module, "MOST_OPERATIONS", 60)
+    stage = played(staged("leader-churn,seconds=600,rate=0,clients=5,nodes=3,network_ms=1"))
+
+    summary = Summary.of(stage, PASSED)
+
+    assert stage.statistics.outcomes.total() == 60
+    assert summary.outcome.seconds < 1
+    assert summary.outcome.throughput[1] == pytest.approx(60 / (stage.load_ends - stage.load_began), rel=0.2)
+    assert any("The load ended" in note for note in summary.notes)
+    assert stage.faults == []
+
+
+@pytest.mark.slow
+def test_a_last_read_that_hangs_is_unanswered(staged, monkeypatch):
+    stage = staged("leader-churn,seconds=7,rate=5,clients=1,nodes=3")
+    last_reads = StoreClients.last_reads
+
+    def without_servers(clients):
+        for server in range(3):
+            stage.cluster.crash(server)
+        return last_reads(clients)
+
+    monkeypatch.setattr(StoreClients, "last_reads", without_servers)
+
+    with pytest.raises(AssertionError):
+        stage.play()
+
+    [call] = stage.call_by_client.values()
+    assert call.called >= 7
+    assert Summary.of(stage, Ending("FAILED", "")).tables[0].rows[-1][-1] == "> 30,000 ms"
+
+
+@pytest.mark.slow
 def test_too_few_clients_miss_the_rate(staged):
-    backlog = outcome_of(played(staged("leader-churn,seconds=7,clients=1,nodes=3")), HELD).backlog
+    backlog = outcome_of(played(staged("leader-churn,seconds=7,clients=1,nodes=3")), PASSED).backlog
 
     assert backlog.is_missed
     assert backlog.never_begun > 200
@@ -183,7 +249,7 @@ def test_too_few_clients_miss_the_rate(staged):
 def test_the_time_between_rare_operations_is_not_taken_for_an_outage(staged, clients, text):
     """A follower crashes. Only a clerk that has not found the leader yet notices that."""
     [fault] = outcome_of(
-        played(staged(f"snapshot-catch-up,seconds=12,rate=2,nodes=3,clients={clients}")), HELD
+        played(staged(f"snapshot-catch-up,seconds=12,rate=2,nodes=3,clients={clients}")), PASSED
     ).happened
 
     assert fault.gap > 0.5

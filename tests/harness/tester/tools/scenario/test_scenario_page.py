@@ -1,0 +1,130 @@
+"""The page of `tester scenario` in a browser, after a run that passes and after one that hangs."""
+
+import contextlib
+import re
+import shutil
+from pathlib import Path
+from typing import NamedTuple
+from unittest import mock
+from urllib.parse import urlparse
+from urllib.request import url2pathname
+
+import pytest
+
+from tests.harness.conftest import ROOT
+from tests.harness.own_pytest import run_tester
+from tests.harness.solutions import changed_reference
+
+pytestmark = pytest.mark.slow
+
+PRINTED = "<b>elected</b>"
+ON_TIMEOUT = "    def _election_timeout_locked(self) -> None:\n"
+
+
+class Finished(NamedTuple):
+    terminal: str
+    page: Path
+
+
+def finished(folder: Path, on_timeout: str, code: int, *options: str) -> Finished:
+    """Runs a store whose Raft executes `on_timeout` at each election timeout. A failure is saved in `folder`."""
+    changed_reference(folder / "mine", ON_TIMEOUT, f"{ON_TIMEOUT}        {on_timeout}\n")
+    shutil.copytree(ROOT / "tests" / "labs", folder / "tests" / "labs")
+    shutil.copy(ROOT / "tests" / "scenario.py", folder / "tests")
+    shutil.copy(ROOT / "pyproject.toml", folder)
+    command = "scenario", "leader-churn", "--fast", "--solution", "mine", "--nodes", "3", "--rate", "60", *options
+    with contextlib.chdir(folder), mock.patch("tester.tools.scenario.command.material_root", return_value=folder):
+        exit_code, terminal = run_tester(*command)
+    assert exit_code == code, terminal
+    return Finished(terminal, folder / ".raftlab/scenarios/leader-churn-1.html")
+
+
+@pytest.fixture(scope="module")
+def passed(tmp_path_factory):
+    return finished(tmp_path_factory.mktemp("passed"), f"print({PRINTED!r})", 0, "--seconds", "7", "--clients", "1")
+
+
+@pytest.fixture(scope="module")
+def hung(tmp_path_factory):
+    """Nobody is elected after term 1, so the second fault finds no leader. The run fails 30 s after the load."""
+    no_election = "if self.current_term: return self._reset_election_timer_locked()"
+    return finished(tmp_path_factory.mktemp("hung #1"), no_election, 1, "--seconds", "10", "--clients", "2")
+
+
+def cells_of(page, title: str) -> list[str]:
+    return page.locator("tr", has_text=title).first.locator("td").all_inner_texts()[1:]
+
+
+def right_end(page, selector: str) -> float:
+    box = page.locator(selector).last.bounding_box()
+    return box["x"] + box["width"]
+
+
+@pytest.mark.parametrize(("name", "label"), [("passed", "PASSED"), ("hung", "FAILED")])
+def test_the_page_has_the_words_and_figures_of_the_terminal(open_in_browser, request, name, label):
+    run = request.getfixturevalue(name)
+    page, terminal = open_in_browser(run.page), " ".join(run.terminal.split())
+
+    rows = [" ".join(row.split()) for row in page.locator("tr, header .soft, .figures p").all_inner_texts()]
+
+    assert page.inner_text("h1") == f"{label} leader-churn"
+    assert f"{label} leader-churn" in terminal
+    assert [row for row in rows if re.sub(r"^\d: ", "", row) not in terminal] == []  # only the page numbers the faults
+    for title in ("whole run", "a put", "for each operation"):
+        assert cells_of(page, title)
+    assert "server 0" in page.inner_text("body")
+    assert not re.search("node|1 clients", page.inner_text("body"))
+
+
+def test_operations_that_hang_are_unanswered_and_slow(open_in_browser, hung):
+    page = open_in_browser(hung.page)
+
+    assert re.fullmatch(r"\d+ answered, 2 unanswered, \d+ never begun", *cells_of(page, "never begun"))
+    assert re.fullmatch(r"> 3\d,\d{3} ms", cells_of(page, "whole run")[-1])
+    assert cells_of(page, "1: ")[-1] == "never"
+    assert page.locator("figure", has_text="operations without an answer").count() == 1
+
+
+def test_a_hang_is_not_blamed_on_the_rate(open_in_browser, hung, passed):
+    assert "Rate missed" in open_in_browser(passed.page).inner_text("body")  # its only client falls behind
+    assert "Rate missed" not in open_in_browser(hung.page).inner_text("body")
+
+
+def test_the_charts_reach_the_failure_and_show_no_latency_without_answers(open_in_browser, hung):
+    page = open_in_browser(hung.page)
+    failure_x = right_end(page, "line.failure")
+
+    assert "failure at 40.0 s" in page.inner_text(".legend")
+    assert right_end(page, "line.grid") == pytest.approx(failure_x, abs=4)
+    assert right_end(page, "[aria-label^='availability'] polyline") == pytest.approx(failure_x, abs=4)
+    assert right_end(page, "[aria-label^='time of'] polyline") < right_end(page, "line.end")
+
+
+def test_a_fault_names_the_role_that_its_server_had(open_in_browser, hung):
+    page = open_in_browser(hung.page)
+
+    assert re.findall(r"(\w+) \d crashes", " ".join(page.locator("td").all_inner_texts())) == ["leader", "follower"]
+
+
+def test_only_a_failure_links_to_its_own_page(open_in_browser, hung, passed):
+    assert open_in_browser(passed.page).locator("a").count() == 0
+    url = open_in_browser(hung.page).locator("a").evaluate("link => link.href")
+
+    failure = open_in_browser(Path(url2pathname(urlparse(url).path)))
+
+    failure.get_by_text("did not return from").first.wait_for()
+
+
+def test_the_page_has_what_the_code_printed(open_in_browser, passed):
+    lines = open_in_browser(passed.page).inner_text("pre").splitlines()
+
+    assert all(line.endswith(PRINTED) for line in lines)
+    assert f"Your code printed {len(lines)} lines" in passed.terminal
+
+
+def test_the_page_fits_a_phone(open_in_browser, hung):
+    page = open_in_browser(hung.page)
+
+    page.set_viewport_size({"width": 380, "height": 800})
+
+    assert page.evaluate("document.documentElement.scrollWidth") == 380
