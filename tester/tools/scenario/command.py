@@ -18,10 +18,11 @@ from tester.clusters.run import Options, parse_seed
 from tester.engine.nearest_code import nearest_code, own_code
 from tester.engine.pytest_command import run_pytest
 from tester.engine.run_spec import RunSpec
+from tester.engine.sandboxed import confined
 from tester.scenario.plans import SCENARIOS
 from tester.tools.scenario.settings import OFFERED, Settings
 from tester.tools.scenario.written_part import check_written, latest_written
-from tester.tools.shrink.command import Solution
+from tester.tools.shrink.command import AllowUnsandboxed, Solution
 
 __all__ = ["register"]
 
@@ -77,6 +78,7 @@ def scenario(
     solution: Solution = None,
     clock: Annotated[str, typer.Option(help="Use the virtual or the real clock.")] = Options.clock,
     servers: Annotated[str, typer.Option(help="Run the servers as threads or as processes.")] = Options.servers,
+    allow_unsandboxed: AllowUnsandboxed = False,
 ) -> None:
     """Watch your store or your Raft under load and faults.
 
@@ -93,6 +95,7 @@ def scenario(
     Settings(scenario=name)  # a misspelt name is refused before the code is compiled
     nearest = solution or nearest_code(Path.cwd(), [])
     options = Options(clock=clock, servers=servers, solution=None if nearest == own_code() else nearest)
+    options = confined(options, allow_unsandboxed=allow_unsandboxed)
     bundle = options.bundle(instrumented=False)
     text_by_file = {bundle.files[path]: text for path, text in bundle.sources.items()}
     if part is None:

@@ -131,6 +131,15 @@ def test_a_failure_is_found_in_the_sandbox(trace, command, cwd, shown):
 
 
 @pytest.mark.slow
+def test_a_scenario_runs_in_the_sandbox_unless_the_user_allows_more(trace):
+    command = "scenario", "leader-churn", "--fast", "--nodes", "3", "--seconds", "7", "--rate", "5", "--solution", ANN
+    code, printed = run_tester(*command)
+    assert (code in (0, 1), "Running part" in printed, trace.exists()) == (True, True, False), printed
+    run_tester(*command, "--allow-unsandboxed")
+    assert trace.exists()
+
+
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("command", "cwd"),
     [
@@ -161,6 +170,7 @@ def test_pytest_does_not_go_on_with_the_settings_of_a_submission(trace):
         "hunt 7A",
         "dialogues 2A",
         "play --no-browser",
+        "scenario leader-churn --clock real",
         "replay test_votes --seed 1 --server 0",
         "replay test_votes --seed 1 --break server=0,time=0.1",
     ],
