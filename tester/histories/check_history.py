@@ -173,6 +173,8 @@ def _lines(
     unknown = f"UNKNOWN: no verdict within {timeout:g} s; give it longer with --timeout, or 0 for no limit"
     if verdict.is_vacuous:
         unknown = "UNKNOWN: nothing was checked"
+    elif verdict.needs_initial:
+        unknown = "UNKNOWN: the verdict depends on the registers' initial value"
     yield _HEADLINES.get(verdict.result, unknown).format(verdict.model.property), _STYLES[verdict.result]
     if evidence.contradiction is not None:
         yield evidence.contradiction.headline, ""
@@ -277,8 +279,9 @@ def check_history_command(
     initial: Annotated[
         str | None,
         typer.Option(
-            help="The initial value of each register or counter, in EDN notation.",
-            show_default="nil, or 0 if only 0 fits the history",
+            help="The initial value of each register or counter, in EDN notation. Without this option, a Jepsen "
+            "history that needs its registers to begin at a value such as 0 is undecided.",
+            show_default="nil for registers, 0 for counters",
         ),
     ] = None,
     keys: Annotated[

@@ -11,6 +11,7 @@ verdict can mention it.
 
 from __future__ import annotations
 
+import contextlib
 import functools
 import math
 from collections.abc import Iterable, Iterator, Sequence
@@ -59,6 +60,7 @@ class Understood:
         unused: a sentence that warns of events which were left out, but might make the history illegal if they were
             used; "" if there are none.
         others: alternative options that also fit the file. Each key completes the sentence "It is linearizable if …".
+        failed_inputs: the inputs of the calls that ended with `:fail`.
     """
 
     operations: list[Operation] = field(default_factory=list)
@@ -66,6 +68,7 @@ class Understood:
     notes: list[str] = field(default_factory=list)
     unused: str = ""
     others: dict[str, JepsenOptions] = field(default_factory=dict)
+    failed_inputs: list[Any] = field(default_factory=list)
 
 
 class _Call(NamedTuple):
@@ -99,6 +102,7 @@ def understand(events: Sequence[JepsenEvent], model_name: str, options: JepsenOp
         except ValueError as error:
             raise UsageError(f"line {asked.line}: :{asked.function} {error}") from error
     found.operations = converter.operations
+    found.failed_inputs = converter.failed_inputs
     if converter.failed_cas and not options.failed_cas_compared:
         advice = "If each found another value, add --failed-cas-compared."
         found.unused = f"Left out: {converter.failed_cas:,} failed cas. {advice}"
@@ -124,6 +128,7 @@ class _Converter:
         self._input_of = functools.lru_cache(4096)(notation.input_of)
         self._output_of = functools.lru_cache(4096)(notation.output_of)
         self.operations: list[Operation] = []
+        self.failed_inputs: list[Any] = []
         self.failed_cas = 0
         self.nil_reads = 0
 
@@ -138,7 +143,13 @@ class _Converter:
             self._add_unknown(op, call)
         elif answer.type != "fail":
             self._add_completed(op, call, answer)
-        elif op == "cas" and answer.error is None and answer.value == call.asked.value:
+        else:
+            self._add_failed(op, call, answer)
+
+    def _add_failed(self, op: str, call: _Call, answer: JepsenEvent) -> None:
+        with contextlib.suppress(ValueError):  # a call that had no effect need not fit the model
+            self.failed_inputs.append(self._asked_input(op, call.asked))
+        if op == "cas" and answer.error is None and answer.value == call.asked.value:
             self.failed_cas += 1
             if self._options.failed_cas_compared:
                 self._add_completed(op, call, answer)
@@ -149,8 +160,11 @@ class _Converter:
             raise ValueError("has an unknown outcome, so nobody knows how many values it took")
         if op in _OBSERVERS:  # it has neither an effect nor a result
             return
+        self.operations.append(Operation(call.client, self._asked_input(op, asked), self._times[call.called]))
+
+    def _asked_input(self, op: str, asked: JepsenEvent) -> Any:
         key, value = pair(asked.value, "key value") if self._has_keys else (asked.key, asked.value)
-        self.operations.append(Operation(call.client, self._input_of(op, value, key), self._times[call.called]))
+        return self._input_of(op, value, key)
 
     def _add_completed(self, op: str, call: _Call, answer: JepsenEvent) -> None:
         asked = call.asked

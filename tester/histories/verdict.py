@@ -1,9 +1,10 @@
 """Checks a recorded history. Where the file is ambiguous, notes tell the user what the verdict assumes.
 
-No file states a register's initial value. Jepsen's tests start at nil or at 0, so a history is legal if it is legal
-from either value. If only 0 works, a note says so. Other initial values are never assumed, because they could excuse
-a read of a value that nobody wrote. If such a value would make an illegal history legal, a note suggests it. A note
-also suggests any other interpretation of the file that would make the history legal.
+No Jepsen file states a register's initial value. A history that is legal from nil needs none. If it is legal only from
+another value, the result is undecided until the user names the value. That goes for 0, at which many of Jepsen's tests
+start, and for any value that no client tried to write. To read any other value without its write is the mark of a
+faulty store, so that history is illegal, and a note only mentions the value. A note also suggests any other
+interpretation of the file that would make the history legal.
 """
 
 from __future__ import annotations
@@ -33,6 +34,9 @@ _HINTS_S = 2.0
 If the main check took more than half of this, they get twice its time instead.
 """
 
+_MOST_BEGINNINGS = 3
+"""How many of the values in a history are tried as the initial value."""
+
 
 @dataclass(slots=True)
 class CheckedHistory:
@@ -42,6 +46,7 @@ class CheckedHistory:
         check: the finished check, which provides the evidence.
         seconds: how long the check took, without reading the file.
         notes: sentences for the user about the assumptions behind the result.
+        needs_initial: whether the result is undecided because it depends on the registers' initial value.
     """
 
     history: History
@@ -50,6 +55,7 @@ class CheckedHistory:
     result: CheckResult
     seconds: float = 0.0
     notes: list[str] = field(default_factory=list)
+    needs_initial: bool = False
 
     @property
     def is_vacuous(self) -> bool:
@@ -80,7 +86,7 @@ def judge(
     verdict = _checked(history, known.make(*beginning), limit)
     is_open = known.begins == "nil" and initial is None
     if verdict.result is CheckResult.ILLEGAL and is_open and not isinstance(recorded, History):
-        verdict = _from_zero(verdict, known, limit)
+        verdict = _from_other_values(verdict, known, _plausible_beginnings(understood), limit)
     verdict.seconds = time.perf_counter() - began
     verdict.notes += understood.notes
     if verdict.result is CheckResult.OK and verdict.is_vacuous:
@@ -92,7 +98,7 @@ def judge(
         verdict.notes.append(understood.unused)
     if verdict.result is CheckResult.ILLEGAL:
         brief = TimeLimit(limit.at_most(max(_HINTS_S, 2 * verdict.seconds)))
-        for value in _first_found(history.operations) if is_open else ():
+        for value in _found(history.operations)[:_MOST_BEGINNINGS] if is_open else ():
             if not brief.is_over and _checked(history, known.make(value), brief).result is CheckResult.OK:
                 verdict.notes.append(
                     f"It is linearizable if registers begin at {text_of(value)}; if they do, use --initial."
@@ -141,18 +147,39 @@ def _checked(history: History, model: Model, limit: TimeLimit) -> CheckedHistory
     return CheckedHistory(history, model, check, check.verdict())
 
 
-def _from_zero(from_nil: CheckedHistory, known: KnownModel, limit: TimeLimit) -> CheckedHistory:
-    """Checks the history again with registers that start at 0, after it was found illegal with a start at nil.
+def _from_other_values(
+    from_nil: CheckedHistory, known: KnownModel, values: Sequence[Any], limit: TimeLimit
+) -> CheckedHistory:
+    """Checks a history that is illegal from nil again, with each of `values` as the registers' initial value.
 
-    Returns `from_nil` if no operation saw a 0, or if the history is still illegal and no more operations can be placed.
+    The result is illegal only if it is so from all of them. It is then explained from the value that fits best.
     """
-    if not any(0 in _compared(operation) for operation in from_nil.history.operations):
-        return from_nil
-    from_zero = _checked(from_nil.history, known.make(0), limit)
-    if from_zero.result is CheckResult.ILLEGAL and _placed(from_zero) <= _placed(from_nil):
-        return from_nil
-    from_zero.notes.append("Registers are assumed to begin at 0. With --initial nil, the history is not linearizable.")
-    return from_zero
+    best_fit = from_nil
+    for value in values:
+        verdict = _checked(from_nil.history, known.make(value), limit)
+        condition = f"if registers begin at {text_of(value)}"
+        if verdict.result is not CheckResult.ILLEGAL:
+            verdict.needs_initial = verdict.result is CheckResult.OK
+            finding = "is" if verdict.needs_initial else "may be"
+            verdict.notes.append(
+                f"It {finding} linearizable {condition}, but not if they begin at nil. Name the value with --initial."
+            )
+            verdict.result = CheckResult.UNKNOWN
+            return verdict
+        if _placed(verdict) > _placed(best_fit):
+            verdict.notes.append(f"This explanation holds {condition}. From nil, it is not linearizable either.")
+            best_fit = verdict
+    return best_fit
+
+
+def _plausible_beginnings(understood: Understood) -> list[Any]:
+    """Returns the values that operations found, and that may be the initial one: 0, and those that nobody offered."""
+    inputs = [*(operation.input for operation in understood.operations), *understood.failed_inputs]
+    offered_values = {value for input in inputs for value in _offered(input)}
+    found_values = _found(understood.operations)
+    never_offered = [value for value in found_values if value not in offered_values and value != 0]
+    zero = [0] if 0 in found_values else []
+    return [*zero, *never_offered[:_MOST_BEGINNINGS]]
 
 
 def _placed(verdict: CheckedHistory) -> int:
@@ -171,7 +198,15 @@ def _compared(operation: Operation) -> Iterator[Any]:
         yield from (value for op, _, value in output.value if op == "read")
 
 
-def _first_found(operations: Sequence[Operation]) -> list[Any]:
-    """Returns the first three distinct values that were read or expected, as candidates for the initial value."""
-    by_call = sorted(operations, key=lambda operation: operation.call_time)
-    return list(dict.fromkeys(value for call in by_call for value in _compared(call) if value is not None))[:3]
+def _offered(input: Any) -> Iterator[Any]:
+    """Yields the values that a register operation tried to write."""
+    if input.op == "txn":
+        yield from (value for op, _, value in input.value if op == "write")
+    elif input.op != "read":
+        yield input.value
+
+
+def _found(operations: Sequence[Operation]) -> list[Any]:
+    """Returns the distinct values other than nil that were read or expected, those of the earliest answers first."""
+    in_order = sorted(operations, key=lambda operation: (operation.return_time is None, operation.call_time))
+    return list(dict.fromkeys(value for call in in_order for value in _compared(call) if value is not None))

@@ -37,7 +37,7 @@ def test_the_form_does_not_change_the_verdict(form):
 
         events = read_any(io.BytesIO(written(form, events_of(history, keys=keys))))
 
-        assert judge(events, "cas-register", JepsenOptions(), None, TimeLimit(None)).result is right, seed
+        assert judge(events, "cas-register", JepsenOptions(), "0", TimeLimit(None)).result is right, seed
         seen.add(right)
     assert seen == {CheckResult.OK, CheckResult.ILLEGAL}
 
@@ -54,7 +54,7 @@ def test_the_form_does_not_change_the_verdict(form):
         ("keyword-values.edn", "ok", 1, 0),
         ("kv-array.json", "ok", 6, 2),
         ("log-0.1-and-0.2.log", "illegal", 2, 0),
-        ("register-begins-at-0.edn", "ok", 2, 0),
+        ("register-begins-at-0.edn", "unknown", 2, 0),
         ("string-over-lines.edn", "unknown", 1, 0),
     ],
 )
@@ -70,14 +70,13 @@ def at(*events):
 
 
 OPEN = {
-    "a beginning at 0": (in_turn(":read 0"), 0, "begin at 0", "--initial=nil"),
     "the value of a failed write": (
         "1 :invoke :write 3\n1 :fail :write 3\n" + in_turn(":read 3"),
         1,
         "begin at 3",
         "--initial=3",
     ),
-    "a beginning that is a text": (in_turn(':read "a"'), 1, 'begin at "a"', "--initial=a"),
+    "the value of a later write": (in_turn(":read 3", ":write 3"), 1, "begin at 3", "--initial=3"),
     "a failed cas": (
         in_turn(":write 7") + "0 :invoke :cas [7 8]\n0 :fail :cas [7 8]",
         0,
@@ -115,6 +114,28 @@ def test_what_the_file_leaves_open_is_said_with_the_option_that_decides(tester, 
     assert note in out
     assert option.partition("=")[0] in out
     assert tester("-", "--model=cas-register", option, stdin=text.encode())[0] == 1 - code
+
+
+NEEDS_INITIAL = {
+    "a read of 0": ("register", in_turn(":read 0"), "0"),
+    "0 was also offered": ("register", "1 :invoke :write 0\n1 :fail :write 0\n" + in_turn(":read 0"), "0"),
+    "a text": ("register", in_turn(':read "a"', ":write 1"), '"a"'),
+    "a cas": ("cas-register", in_turn(":cas [7 8]", ":read 8"), "7"),
+    "a transaction": ("multi-register", in_turn(":txn [[:w :x 1] [:r :y 5]]"), "5"),
+}
+
+
+@pytest.mark.parametrize(("model", "text", "value"), NEEDS_INITIAL.values(), ids=NEEDS_INITIAL)
+def test_a_verdict_that_depends_on_the_initial_value_is_undecided(tester, model, text, value):
+    def check(*options):
+        return tester("-", "--model", model, *options, stdin=text.encode())
+
+    code, out, _ = check()
+
+    assert code == 2
+    assert out.startswith("UNKNOWN: the verdict depends on the registers' initial value\n")
+    assert f"begin at {value}, but not if they begin at nil. Name the value with --initial." in out
+    assert (check("--initial", value)[0], check("--initial", "nil")[0]) == (0, 1)
 
 
 def test_a_beginning_at_0_is_not_blamed_for_a_later_mistake(tester):
