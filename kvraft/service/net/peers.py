@@ -1,6 +1,6 @@
 """The gRPC service Raft, which receives the requests and the snapshots that other nodes send to this one.
 
-Exchange         requests --> EventRaft.on_request --> replies, each sent once the state behind it is durable
+Exchange         requests --> Node.receive --> replies, each sent once the state behind it is durable
 InstallSnapshot  pieces --> a thread that writes them to the disk --> Raft
 """
 
@@ -69,9 +69,7 @@ class Peers(Listener):
                 await greet(context, ("format", str(FORMAT)), *self.node.seen.metadata, *for_clients)
                 while (frame := await context.read()) is not grpc.aio.EOF:
                     try:
-                        self.node.raft.on_request(
-                            peer, frame.payload, functools.partial(_reply, outbox, frame.sequence)
-                        )
+                        self.node.receive(peer, frame.payload, functools.partial(_reply, outbox, frame.sequence))
                     except (CodecError, KeyError, AttributeError) as error:
                         await context.abort(grpc.StatusCode.INVALID_ARGUMENT, f"no message of Raft's: {error}")
         finally:

@@ -61,7 +61,7 @@ class Readiness(Listener):
         if node.health.sickness:
             return node.health.sickness.text
         if node.raft.leader_id is None:
-            return "it knows no leader"
+            return f"it {node.founding.problem}" if node.founding.awaited else "it knows no leader"
         if node.store.is_restoring:
             return RESTORING
         return "it is catching up with the log" if self.is_stale or not self._has_caught_up else ""

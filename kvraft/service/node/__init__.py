@@ -16,6 +16,7 @@ table.py               the store's keys in order, with point-in-time views
 settings.py            how a node is configured
 identity.py            the file that records which node owns a data directory
 seen.py                the file that detects a lost log, an emptied directory or a copy
+founding.py            keeps a founder with a new directory from voting until it has met all the others
 stopped_node.py        reads the store from the directory of a stopped node
 members.py             the members' addresses, and the changes that operators ask for
 """

@@ -35,6 +35,8 @@ class Record(msgspec.Struct):
     # The node's address, and the inode of its directory, at its last start. The start of a copy does not update them.
     address: str = ""
     inode: int = 0
+    # The founders that this node must meet before it votes (see founding.py). Earlier versions did not record them.
+    awaited: list[int] | None = None
 
 
 def read_seen(data: Path) -> Record | None:
@@ -87,6 +89,12 @@ class Seen:
         self.is_copy = settings.has_joined and is_elsewhere
         if not self.is_copy:
             record.address, record.inode = settings.address, inode
+
+    def await_founders(self) -> None:
+        """Makes a founder that has never entered a term wait for all the others, unless it has begun that before."""
+        settings = self._settings
+        if self.record.awaited is None and not settings.has_joined:
+            self.record.awaited = [peer for peer in range(settings.founding_size) if peer != settings.id]
 
     def log_has(self, records: int) -> None:
         """Records on the disk that the log has `records` durable records."""

@@ -97,6 +97,7 @@ class LocalCluster:
         for number in range(nodes):
             self.start(number)
         self._watching = background_loop().later(self._stalls.watch())
+        eventually(lambda: not any(node.founding.awaited for node, _ in self.running.values()))
 
     def settings(self, number: int, **options: Any) -> Settings:
         data = self.places.get(number, self.folder / str(number))
@@ -256,6 +257,8 @@ class Processes:
         self.processes: dict[int, subprocess.Popen[bytes]] = {}
         for number in range(nodes):
             self.start(number)
+        if nodes > 1:  # until then, the cluster would not survive the loss of a node
+            eventually(lambda: all("may now vote" in self.log(number) for number in range(nodes)))
 
     def start(self, number: int, *options: str, data: Path | None = None) -> None:
         command = [sys.executable, "-m", "kvraft", "serve", "--id", str(number), "--peers", ",".join(self.peers)]

@@ -252,7 +252,10 @@ def test_a_copy_that_calls_the_original_is_refused_also_if_it_came_first(local, 
 def test_a_not_found_of_another_program_removes_no_node(local, monkeypatch, caplog):
     monkeypatch.setattr(Admission, "_peer", lambda *_: (grpc.StatusCode.NOT_FOUND, "no such route"))
     monkeypatch.setattr("kvraft.service.net.outages.LASTING_SECONDS", 0)
-    cluster = local(2)
+    cluster = local(0)
+    cluster.peers = [cluster.spare_address(), cluster.spare_address()]
+    cluster.start(0)
+    cluster.start(1)
     assert is_logged(caplog, f"cannot reach node 1 at {cluster.peers[1]}: NOT_FOUND: no such route")
     assert not cluster.node(0).members.removed.is_set()
 
