@@ -9,7 +9,6 @@ metrics for Prometheus. For example:
 from __future__ import annotations
 
 import argparse
-import os
 import random
 import threading
 import time
@@ -44,8 +43,8 @@ def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument(
         "--nodes",
-        default=os.environ.get("KVRAFT_NODES"),
-        help="the nodes' addresses as host:port, separated by commas (default: $KVRAFT_NODES)",
+        required=True,
+        help="the nodes' addresses as host:port, separated by commas; the keys that are written stay there",
     )
     parser.add_argument(
         "--metrics-port", type=int, default=9199, help="the port for the clients' metrics (default: 9199)"
@@ -61,8 +60,6 @@ def main() -> None:
         "--seconds", type=float, default=float("inf"), help="stop after this many seconds (default: never)"
     )
     arguments = parser.parse_args()
-    if not arguments.nodes:
-        parser.error("name the nodes: --nodes, or KVRAFT_NODES")
     registry = CollectorRegistry()
     endpoint = MetricsEndpoint(registry, port=arguments.metrics_port)
     print(f"metrics: {endpoint.url}", flush=True)

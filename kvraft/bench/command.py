@@ -20,7 +20,7 @@ from kvraft.service.client import Client
 from kvraft.service.node.settings import parse_peers
 from kvraft.service.process.cluster import START_SECONDS, Cluster, node_ports, node_processes
 from kvraft.service.process.exits import DONE, FAILED, INTERRUPTED, one_line_errors
-from kvraft.service.process.options import NODES_VARIABLE, Access, with_access, with_fields
+from kvraft.service.process.options import Access, with_access, with_fields
 from kvraft.service.process.signals import stopped_by_signals
 from kvraft.service.process.survey import Survey
 from kvraft.service.process.temporary_folder import data_folder
@@ -80,7 +80,6 @@ def measure(
     nodes_at: Annotated[
         str | None,
         typer.Option(
-            envvar=NODES_VARIABLE,
             help="Measure a running cluster instead of starting a local one. Give its nodes' addresses, each as "
             "host:port, separated by commas.",
             metavar="ADDRESSES",
@@ -112,9 +111,8 @@ def measure(
     """Measure the throughput and latency of a cluster.
 
     By default, the command starts 5 nodes on this machine, and 50 clients write
-    to them as fast as they can. If the environment variable KVRAFT_NODES lists
-    the addresses of a running cluster, the command measures that cluster instead.
-    To start a local cluster anyway, pass --nodes.
+    to them as fast as they can. It writes to a running cluster only if you name
+    that cluster with --nodes-at. It does not read KVRAFT_NODES.
 
     The first example below measures a load that consists mostly of reads. The
     second example sends operations at a fixed rate:
@@ -136,7 +134,7 @@ def measure(
     if context.invoked_subcommand is not None:
         return
     with one_line_errors():
-        if nodes is not None and _is_given(context, "nodes_at"):
+        if nodes is not None and nodes_at is not None:
             raise UsageError("--nodes starts a cluster, --nodes-at names a running one; give one of them")
         if json_file is not None and json_file != STDOUT:
             _check_writable(json_file)
@@ -177,12 +175,6 @@ def compare(
         report.compare(first, second, (old.name, new.name), report.console(is_plain=plain))
 
 
-def _is_given(context: typer.Context, name: str) -> bool:
-    """Whether the option `name` was given on the command line, rather than by an environment variable."""
-    source = context.get_parameter_source(name)
-    return source is not None and source.name == "COMMANDLINE"
-
-
 # -------------------------------------------------------------- the cluster
 
 
@@ -194,7 +186,7 @@ def _cpu_seconds(cluster: Cluster) -> list[float] | None:
 @contextlib.contextmanager
 def _cluster(nodes: int | None, nodes_at: str | None, data: Path | None, options: list[str]) -> Iterator[Cluster]:
     """Yields the running cluster at `nodes_at`, or else starts a local cluster and stops it on exit."""
-    if nodes_at and nodes is None:
+    if nodes_at is not None:
         if data is not None or options:
             raise UsageError("--data and --node-option are for a cluster that is started here, not for a running one")
         yield Cluster(parse_peers(nodes_at))

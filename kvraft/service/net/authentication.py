@@ -8,18 +8,44 @@ from typing import Any
 
 import grpc
 
-from kvraft.service.net.channels import REMOVED
+from kvraft.service.net.channels import REMOVED, is_loopback, is_wildcard
 from kvraft.service.net.links import Links
 from kvraft.service.net.warnings import Warnings
 from kvraft.service.node import Node
 from kvraft.service.node.seen import lost_its_directory
+from kvraft.service.node.settings import Settings
+from labrpc.errors import UsageError
 
-__all__ = ["Admission", "host_of"]
+__all__ = ["Admission", "check_ports_are_protected", "host_of"]
 
 
 Refusal = tuple[grpc.StatusCode, str]
 
 _NOT_STARTED = grpc.StatusCode.UNAVAILABLE, "the node is reading its log"
+
+
+def check_ports_are_protected(settings: Settings) -> None:
+    """Raises UsageError if a port would admit callers without credentials, and the operator may not have meant that."""
+    if settings.token or settings.allow_unauthenticated:
+        return
+    needs_certificates = settings.tls is not None and settings.tls.authority is not None
+    harm = "could read and write all keys"
+    way_out = "or accept that with --allow-unauthenticated"
+    if not (needs_certificates or _is_local(settings.address)):
+        raise UsageError(
+            f"{settings.address} is not a loopback address, so anybody who can reach it {harm}; require credentials "
+            f"with --token-file or --tls-ca, {way_out}"
+        )
+    if settings.client_listen and (needs_certificates or not _is_local(settings.client_listen)):
+        raise UsageError(
+            f"--client-listen {settings.client_listen} asks for no certificate, so anybody who can reach it {harm}; "
+            f"require a token with --token-file, {way_out}"
+        )
+
+
+def _is_local(address: str) -> bool:
+    """Whether only programs on this machine can reach a server that listens on `address`."""
+    return address.startswith(("unix:", "unix-abstract:")) or (is_loopback(address) and not is_wildcard(address))
 
 
 def host_of(context: Any) -> str:

@@ -6,7 +6,16 @@ import ipaddress
 import os
 from typing import Any
 
-__all__ = ["MESSAGE_BYTES", "PINGS", "REMOVED", "channel_options", "is_loopback", "proxy_advice", "tls_advice"]
+__all__ = [
+    "MESSAGE_BYTES",
+    "PINGS",
+    "REMOVED",
+    "channel_options",
+    "is_loopback",
+    "is_wildcard",
+    "proxy_advice",
+    "tls_advice",
+]
 
 MESSAGE_BYTES = 16 << 20
 """The longest message between nodes."""
@@ -52,12 +61,24 @@ def channel_options(*, may_use_proxy: bool = False) -> list[tuple[str, Any]]:
 
 def is_loopback(address: str) -> bool:
     """Whether "host:port" refers to this machine, judging by the text alone, without a DNS lookup."""
-    host = address.rpartition(":")[0].strip("[]").rstrip(".").lower()
+    host = _host(address)
     try:
         number = ipaddress.ip_address(host)
     except ValueError:
         return host == "localhost" or host.endswith(".localhost")
     return number.is_loopback or number.is_unspecified
+
+
+def is_wildcard(address: str) -> bool:
+    """Whether a server that listens on "host:port" does so on all of this machine's addresses."""
+    try:
+        return ipaddress.ip_address(_host(address)).is_unspecified
+    except ValueError:
+        return False
+
+
+def _host(address: str) -> str:
+    return address.rpartition(":")[0].strip("[]").rstrip(".").lower()
 
 
 def proxy_advice(address: str) -> str:

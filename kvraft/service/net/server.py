@@ -18,7 +18,7 @@ from grpc_reflection.v1alpha import reflection
 
 from kvraft.service import kvraft_pb2 as pb
 from kvraft.service import kvraft_pb2_grpc as rpc
-from kvraft.service.net.authentication import Admission
+from kvraft.service.net.authentication import Admission, check_ports_are_protected
 from kvraft.service.net.channels import MESSAGE_BYTES, PINGS
 from kvraft.service.net.clients import Clients
 from kvraft.service.net.listening import why_not
@@ -35,11 +35,15 @@ _RAFT = pb.DESCRIPTOR.services_by_name["Raft"].full_name
 class Server:
     """Serves `node` over gRPC, to its clients and its peers.
 
+    Raises:
+        UsageError: a port would be open to callers without credentials; see `Settings.allow_unauthenticated`.
+
     Raises (start):
         UsageError: the port is taken, or a certificate is bad. It is a `NotYet` if the cause may be temporary.
     """
 
     def __init__(self, node: Node) -> None:
+        check_ports_are_protected(node.settings)
         self.node = node
         self.admission = Admission(node)
         self.health = health.aio.HealthServicer()

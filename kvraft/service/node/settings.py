@@ -191,6 +191,8 @@ class Settings:
         metrics_host: the address on which the metrics port listens.
         drain_seconds: how long a node that is stopping waits for the operations under way.
         founders: for a node that was added later, how many of `peers` the cluster began with. Otherwise 0.
+        allow_unauthenticated: whether a port may admit callers without credentials although its address is not a
+            loopback address, or although the node's other port requires certificates.
     """
 
     id: int
@@ -211,6 +213,7 @@ class Settings:
     metrics_host: str = "127.0.0.1"
     drain_seconds: float = 5.0
     founders: int = 0
+    allow_unauthenticated: bool = False
 
     def __post_init__(self) -> None:
         if not 0 <= self.id < len(self.peers):

@@ -204,7 +204,7 @@ def _add(client: Client, instead_of: int | None, text: str, as_json: bool) -> No
         print(f"nothing was added: {address} is node {new.id}. If it is lost: kvraft member replace {new.id} {address}")
         return
     voters = ",".join(member.address for member in members if member.is_voter)
-    print(f"start node {new.id} at {address}, with the --cluster, --election, token and TLS options of the others:")
+    print(f"start node {new.id} at {address}, with the --cluster, --election and security options of the others:")
     print(f"  kvraft serve --id {new.id} --join {shlex.quote(voters)} --data EMPTY-DIRECTORY")
 
 

@@ -118,9 +118,18 @@ def serve(
         typer.Option(
             help="A second address to listen on, for clients. --max-connections applies to each address separately, so "
             "clients cannot use up the connections that other nodes need. Clients that use this address do not "
-            "need a TLS certificate."
+            "need a TLS certificate, so protect it with --token-file."
         ),
     ] = None,
+    allow_unauthenticated: Annotated[
+        bool,
+        typer.Option(
+            "--allow-unauthenticated",
+            help="Let anybody who can reach the node read and write all keys. Without this option, an address "
+            "other than loopback needs --token-file or --tls-ca, and --client-listen needs --token-file if it is such "
+            "an address or if --tls-ca is given.",
+        ),
+    ] = False,
     dial: Annotated[
         list[str] | None,
         typer.Option(
@@ -214,7 +223,10 @@ def serve(
 
     For example:
 
-      kvraft serve --id 0 --peers a:7000,b:7000,c:7000 --data /var/lib/kvraft
+      kvraft serve --id 0 --peers a:7000,b:7000,c:7000 --data /var/lib/kvraft \\
+        --token-file token
+
+    A new cluster serves clients once all of its nodes have started.
 
     The exit code is 0 if the node was stopped by a signal or was removed from the
     cluster. It is 1 if the node failed or cannot start yet, for example because
@@ -259,6 +271,7 @@ def serve(
             batches=batches,
             metrics_port=metrics_port,
             metrics_host=metrics_host,
+            allow_unauthenticated=allow_unauthenticated,
         )
         code = serve_as_process(settings)
     raise typer.Exit(code)

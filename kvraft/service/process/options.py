@@ -17,7 +17,6 @@ from kvraft.service.process.exits import one_line_errors
 from labrpc.errors import UsageError
 
 __all__ = [
-    "NODES_VARIABLE",
     "Access",
     "AsJson",
     "Nodes",
@@ -27,14 +26,12 @@ __all__ = [
     "with_fields",
 ]
 
-NODES_VARIABLE = "KVRAFT_NODES"
-
 Nodes = Annotated[
     str,
     typer.Option(
         "--nodes",
         "-n",
-        envvar=NODES_VARIABLE,
+        envvar="KVRAFT_NODES",
         help="The nodes' addresses, each as host:port, separated by commas.",
         metavar="ADDRESSES",
     ),

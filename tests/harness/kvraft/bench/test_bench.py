@@ -199,6 +199,17 @@ def test_what_cannot_be_is_refused_in_one_line(arguments, code, message):
 
 
 @pytest.mark.slow
+def test_the_store_that_the_environment_names_is_left_alone(local, monkeypatch):
+    cluster = local(1)
+    monkeypatch.setenv("KVRAFT_NODES", cluster.peers[0])
+
+    done = kvraft_process("bench", *QUICK, "--node-option=--batches=0")
+
+    assert "has ended: kvraft: snapshot_bytes and batches" in done.stderr, "it has started nodes of its own"
+    assert not len(cluster.node(0).store)
+
+
+@pytest.mark.slow
 def test_a_cluster_that_is_not_there_is_told_in_one_line(unused_address):
     nobody = unused_address()
     done = kvraft_process("bench", "--nodes-at", nobody)

@@ -7,7 +7,7 @@ import shutil
 import pytest
 
 from kvraft.rpc import Err
-from kvraft.service import Client, Tls, Unavailable
+from kvraft.service import Client, Refused, Tls, Unavailable
 from tests.harness.kvraft.service.certificates import make_authority, make_certificate
 
 pytestmark = pytest.mark.skipif(shutil.which("openssl") is None, reason="openssl makes the certificates")
@@ -21,13 +21,16 @@ def authority(tmp_path_factory):
 @pytest.mark.slow
 def test_mutual_tls_and_a_port_for_clients_without_certificates(local, authority, unused_address):
     node, own = make_certificate(authority, "node"), make_certificate(authority, "client")
-    cluster = local(1, tls=Tls(*node, authority), client_listen=unused_address())
-    with cluster.client(authority=authority, certificate=own[0], key=own[1]) as client:
+    cluster = local(1, tls=Tls(*node, authority), client_listen=unused_address(), token="secret")
+    with cluster.client(authority=authority, certificate=own[0], key=own[1], token="secret") as client:
         assert client.put("a", "1", 0) is Err.OK
-    with cluster.client(authority=authority, timeout=1) as client, pytest.raises(Unavailable):
+    with cluster.client(authority=authority, token="secret", timeout=1) as client, pytest.raises(Unavailable):
         client.get("a")  # it has no certificate
-    with Client([cluster.node(0).settings.client_listen], authority=authority) as client:
+    client_port = [cluster.node(0).settings.client_listen]
+    with Client(client_port, authority=authority, token="secret") as client:
         assert client.get("a") == ("1", 1, Err.OK)
+    with Client(client_port, authority=authority) as client, pytest.raises(Refused, match="a token is needed"):
+        client.get("a")
 
 
 @pytest.mark.slow

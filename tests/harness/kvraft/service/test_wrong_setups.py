@@ -6,11 +6,13 @@ import contextlib
 import socket
 import time
 from dataclasses import replace
+from pathlib import Path
 
 import pytest
 
 from kvraft.rpc import Err
-from kvraft.service import Client, Limits, Settings, Tls, Unavailable
+from kvraft.service import Client, Limits, Node, Server, Settings, Tls, Unavailable
+from kvraft.service.net.authentication import check_ports_are_protected
 from kvraft.service.net.links import Links
 from kvraft.service.net.listening import NotYet, why_not
 from labrpc.errors import UsageError
@@ -119,6 +121,44 @@ def test_certificates_that_work_are_not_refused(tmp_path, tls):
         assert Links(Settings(0, ["a:1", "b:1"], tmp_path, tls=settings)).settings.tls is settings
 
 
+ENCRYPTED, MUTUAL = Tls(Path("cert"), Path("key")), Tls(Path("cert"), Path("key"), Path("ca"))
+PUBLIC = ["a:7000", "192.0.2.1:7000", "0.0.0.0:7000", "[::]:7000", "[0::0]:7000", "localhost.a:7000", "unix-box:7000"]
+
+
+@pytest.mark.parametrize(
+    "options",
+    [
+        *({option: address} for option in ("listen", "client_listen") for address in PUBLIC),
+        {"peers": ["a:7000"]},
+        {"peers": ["a:7000"], "token": ""},
+        {"peers": ["a:7000"], "tls": ENCRYPTED},
+        {"client_listen": "127.0.0.1:7001", "tls": MUTUAL},
+    ],
+    ids=str,
+)
+def test_a_port_without_credentials_is_refused_unless_the_operator_allows_it(tmp_path, options):
+    settings = Settings(**{"id": 0, "peers": ["127.0.0.1:7000"], "data": tmp_path, **options})
+
+    with pytest.raises(UsageError, match=r"--token-file.*--allow-unauthenticated"):
+        Server(Node(settings, transport=None))  # it would bind only in `start`
+
+    check_ports_are_protected(replace(settings, token="secret"))
+    check_ports_are_protected(replace(settings, allow_unauthenticated=True))
+
+
+@pytest.mark.parametrize(
+    "options",
+    [
+        *({"listen": address} for address in ("127.0.0.2:1", "[::1]:1", "localhost:1", "unix:/run/kvraft")),
+        {"listen": "127.0.0.1:1", "client_listen": "127.0.0.1:2", "tls": ENCRYPTED},
+        {"tls": MUTUAL},
+    ],
+    ids=str,
+)
+def test_loopback_addresses_and_ports_that_ask_for_certificates_need_no_token(tmp_path, options):
+    check_ports_are_protected(Settings(0, ["a:7000"], tmp_path, **options))
+
+
 def test_only_a_port_that_a_program_listens_on_is_a_wrong_setting(monkeypatch):
     with socket.create_server(("127.0.0.1", 0)) as server, socket.create_connection(server.getsockname()) as outgoing:
         assert type(why_not(f"127.0.0.1:{server.getsockname()[1]}")) is UsageError
@@ -147,13 +187,13 @@ def test_the_exit_code_says_whether_a_restart_can_help(local, tmp_path):
         ((*free, "--data", tmp_path / "file" / "data"), 2, "--data must name a directory"),
         (("--join", cluster.peers[0], *new), 2, "a token is needed"),
     ]:
-        done = kvraft_process("serve", "--id", "0", *map(str, options))
+        done = kvraft_process("serve", "--id", "0", "--allow-unauthenticated", *map(str, options))
         assert (done.returncode, message in done.stderr) == (code, True), done.stderr
 
 
 @pytest.mark.slow
 def test_clients_at_their_limit_do_not_lock_out_a_restarted_node(local):
-    cluster = local(0, limits=Limits(connections=4))
+    cluster = local(0, limits=Limits(connections=4), allow_unauthenticated=True)
     cluster.peers, ports = ([cluster.spare_address() for _ in range(2)] for _ in range(2))
     for number in range(2):
         cluster.start(number, client_listen=ports[number].replace("127.0.0.1", "0.0.0.0" if number else "127.0.0.1"))
