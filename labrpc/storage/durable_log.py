@@ -39,7 +39,8 @@ _SNAPSHOT = re.compile(r"snapshot-(\d+)")
 class DurableLog:
     """A log and its snapshots in the directory `files`. Call `recover` or `recover_all`, then `start`, before writing.
 
-    After an OSError only `close` may be called, because it is unknown which bytes are durable.
+    After an OSError only `close` may be called, because it is unknown which bytes are durable. The exception is a lack
+    of descriptors in `begin` or `remove_other_snapshots`, which leaves the log as it was.
 
     Args:
         files: the directory. This object closes it, even if opening fails.
@@ -129,6 +130,7 @@ class DurableLog:
 
     def begin(self, payloads: Iterable[bytes]) -> None:
         """Durably replaces the log with a new one that has one record for each of `payloads`. Raises: OSError."""
+        old_stamp, old_next = self._stamp, self._next
         self._stamp = os.urandom(wal.STAMP_SIZE)
         parts = [wal.header(self._stamp)]
         end = len(parts[0])
@@ -136,7 +138,11 @@ class DurableLog:
             record = self._next_record(end, payload)
             parts += record
             end += sum(map(len, record))
-        old, self._log = self._log, self._write_durably(_LOG, *parts)
+        try:
+            old, self._log = self._log, self._write_durably(_LOG, *parts)
+        except OSError:
+            self._stamp, self._next = old_stamp, old_next
+            raise
         self.size = end
         if old is not None:
             old.close()

@@ -22,7 +22,7 @@ from typing import Any, NamedTuple
 import msgspec
 
 from kvraft.service.consensus.events import SaveTimes
-from kvraft.service.consensus.watched_files import DiskCalls, WatchedFiles
+from kvraft.service.consensus.watched_files import DiskCalls, WatchedFiles, lacks_descriptors
 from labrpc.errors import UsageError
 from labrpc.storage import wal
 from labrpc.storage.durable_log import DurableLog, checked_snapshot, snapshot_name
@@ -406,8 +406,9 @@ class LogStore(Contents):
             self._log.snapshot = ref
         payload = _encode(changes)
         if begins_log:
-            self._log.begin([payload])
-            return len(payload)
+            with _unless_descriptors_lack():  # the old log takes the record, and the next snapshot begins a new one
+                self._log.begin([payload])
+                return len(payload)
         return self._log.append(payload)
 
     def _settle(self, has_old_snapshots: bool) -> None:
@@ -417,7 +418,8 @@ class LogStore(Contents):
         """
         self._log.confirm()
         if has_old_snapshots:
-            self._log.remove_other_snapshots(below=self._log.snapshot.number)  # a higher one may be being written
+            with _unless_descriptors_lack():  # they are removed after the next snapshot
+                self._log.remove_other_snapshots(below=self._log.snapshot.number)  # a higher one may be being written
 
     def _release(self) -> None:
         with self._snapshot_mu:
@@ -450,6 +452,16 @@ class LogStore(Contents):
         self.replay(records, self._files.path)
         if self.snapshot is not None:
             self.snapshot.check()
+
+
+@contextlib.contextmanager
+def _unless_descriptors_lack() -> Iterator[None]:
+    """Skips the rest of the block if the process cannot open another file."""
+    try:
+        yield
+    except OSError as error:
+        if not lacks_descriptors(error):
+            raise
 
 
 def _acknowledge(saves: list[Save]) -> Any:

@@ -18,7 +18,7 @@ from typing import Any, NamedTuple, TypeVar
 
 from labrpc.storage.files import Files, OpenFile, RealFiles
 
-__all__ = ["Call", "DiskCalls", "WatchedFiles"]
+__all__ = ["Call", "DiskCalls", "WatchedFiles", "lacks_descriptors"]
 
 T = TypeVar("T")
 
@@ -29,6 +29,10 @@ _LOG = "log"
 
 _TAIL_BYTES = 4096
 """A check of the log reads its last write, and this many bytes before that write."""
+
+
+def lacks_descriptors(error: BaseException | None) -> bool:
+    return isinstance(error, OSError) and error.errno in (errno.EMFILE, errno.ENFILE)
 
 
 @dataclass(eq=False, slots=True)
@@ -165,11 +169,12 @@ class WatchedFiles:
         if final_name != _LOG or not self._opened:
             return _WatchedFile(file, self.path(final_name), self._calls)
         try:
-            self._opened[self._log] = self.in_folder(f"opening {name}", os.stat, path)
+            opened = self.in_folder(f"opening {name}", os.stat, path)
             reader = self.in_folder(f"opening {name}", os.open, path, os.O_RDONLY)
         except OSError:
             file.close()
             raise
+        self._opened[self._log] = opened
         self._open_log = _WatchedLog(file, self._log, self._calls, reader)
         return self._open_log
 

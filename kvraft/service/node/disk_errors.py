@@ -10,19 +10,16 @@ import shutil
 from pathlib import Path
 from typing import TypeVar
 
+from kvraft.service.consensus.watched_files import lacks_descriptors
 from kvraft.service.node.settings import Settings
 
-__all__ = ["explain_disk_error", "lacks_descriptors"]
+__all__ = ["explain_disk_error"]
 
 E = TypeVar("E", bound=BaseException)
 
 _MIB = 1 << 20
 _SMALL_FILES = 256 << 10
 """The bytes that a start needs for its small files, and for rounding up to the file system's blocks."""
-
-
-def lacks_descriptors(error: BaseException) -> bool:
-    return isinstance(error, OSError) and error.errno in (errno.EMFILE, errno.ENFILE)
 
 
 def explain_disk_error(error: E, settings: Settings) -> E | OSError:

@@ -28,6 +28,9 @@ MOST_OPERATION_BYTES = 8 << 20
 CLIENT_MESSAGE_BYTES = 2 << 20
 """The most bytes that a client puts into one message, unless a single operation is larger."""
 
+MOST_SCRAPES = 8
+"""How many connections the metrics port serves at once, unless `Limits.connections` is lower."""
+
 READS = ("index", "lease", "log")
 
 

@@ -7,6 +7,7 @@ leader --pieces--> file --> Raft --> store                       receive, instal
 from __future__ import annotations
 
 import asyncio
+import logging
 import queue
 import time
 from collections.abc import Callable, Coroutine, Iterable, Iterator
@@ -15,13 +16,18 @@ from typing import Any
 from kvraft.service.consensus.event_raft import EventRaft
 from kvraft.service.consensus.events import Listeners
 from kvraft.service.consensus.log_store import LogStore, SnapshotFile
-from kvraft.service.consensus.watched_files import DiskCalls
+from kvraft.service.consensus.watched_files import DiskCalls, lacks_descriptors
 from kvraft.service.node.service_store import ServiceStore, piece_of
 from kvraft.service.node.table import View
 from labrpc.storage.wal import DiskCorruption
 from raft.messages import ApplyMsg, InstallSnapshotArgs
 
 __all__ = ["Snapshots"]
+
+log = logging.getLogger("kvraft")
+
+POSTPONED_SECONDS = 1.0
+"""How long a node that cannot open a snapshot's file for lack of descriptors waits before it tries again."""
 
 MOST_LOGS = 4
 """Compaction is postponed while a follower needs old entries, until the log is this many times its usual limit."""
@@ -64,6 +70,7 @@ class Snapshots:
         self.is_taking = self.is_repairing = False
         # The number of snapshots that are being received from peers.
         self._incoming = 0
+        self._is_postponed = False
 
     @property
     def is_due(self) -> bool:
@@ -73,8 +80,8 @@ class Snapshots:
         return self._store.index > self._raft.log.last_included_index and self._fullness() > 1
 
     def _fullness(self) -> float:
-        log, most = self._raft.log, self._snapshot_bytes
-        return max(log.size / most, len(log) / max(most >> 10, LEAST_ENTRIES))
+        raft_log, most = self._raft.log, self._snapshot_bytes
+        return max(raft_log.size / most, len(raft_log) / max(most >> 10, LEAST_ENTRIES))
 
     def take(self, index: int) -> Coroutine[Any, Any, None]:
         """Writes the store's current state, at `index`, to the disk, and then has Raft compact the log up to there."""
@@ -100,6 +107,25 @@ class Snapshots:
         self.is_repairing = False
 
     async def _take(self, index: int, head: bytes, view: View) -> None:
+        try:
+            await self._write_and_compact(index, head, view)
+            self._is_postponed = False
+        except _Abandoned:
+            pass
+        except OSError as error:
+            if not lacks_descriptors(error):
+                raise
+            await self._postpone(error)
+        self.is_taking = False
+        self._on_end()
+
+    async def _postpone(self, error: Exception) -> None:
+        if not self._is_postponed:
+            log.warning("a snapshot is postponed until the node can open another file (ulimit -n): %s", error)
+        self._is_postponed = True
+        await asyncio.sleep(POSTPONED_SECONDS)
+
+    async def _write_and_compact(self, index: int, head: bytes, view: View) -> None:
         began, size = time.monotonic(), 0
         self._listeners.tell("snapshot_began", "take", None)
         try:
@@ -107,23 +133,17 @@ class Snapshots:
             size = len(file)
             if self.is_repairing:
                 await asyncio.to_thread(file.check)
-        except _Abandoned:
-            self.is_taking = False
-            self._on_end()
-            return
         finally:
             self._listeners.tell("snapshot_ended", "take", None, size, time.monotonic() - began)
         seconds = time.monotonic() - began
         # A follower that lacks the entries would need the whole snapshot instead, and by then the next one.
         while self._raft.is_needed(index) and self._fullness() < MOST_LOGS and not self.is_repairing:
             await asyncio.sleep(0.05)
-        self.is_taking = False
         # Putting a snapshot in force removes older files. A snapshot that a peer is sending may have an older file and
         # still be needed.
         if not self._raft.killed and not self._incoming:
             self._raft.replace_snapshot(index, file)
             self._listeners.tell("snapshot_taken", index, size, seconds)
-        self._on_end()
 
     async def _write(self, head: bytes, view: View) -> SnapshotFile:
         """Writes the file on a thread, which asks the event loop for one piece at a time. Raises: _Abandoned."""
@@ -175,10 +195,15 @@ class Snapshots:
     async def install(self, message: ApplyMsg, calls: DiskCalls) -> None:
         """Replaces the state of the store with the snapshot in Raft's `message`."""
         snapshot: Any = message.snapshot
-        try:
-            await self._store.load(snapshot.pieces(), message.snapshot_index, calls)
-        except (DiskCorruption, OSError):
-            if not self._raft.snapshot_pending:
-                raise
-            return  # a newer snapshot has replaced the file, and is installed next
+        while True:
+            try:
+                await self._store.load(snapshot.pieces(), message.snapshot_index, calls)
+                break
+            except (DiskCorruption, OSError) as error:
+                if self._raft.snapshot_pending:
+                    return  # a newer snapshot has replaced the file, and is installed next
+                if not lacks_descriptors(error):
+                    raise
+                await self._postpone(error)
+        self._is_postponed = False
         self._listeners.tell("snapshot_installed", message.snapshot_index, len(snapshot))

@@ -263,7 +263,7 @@ def serve(
                 max_message,
                 max_operations,
                 max_clients,
-                connections_that_fit(max_connections, ports=2 if client_listen else 1),
+                connections_that_fit(max_connections, ports=2 if client_listen else 1, has_metrics=bool(metrics_port)),
                 max_idle,
                 waiting_bytes=max_waiting,
             ),

@@ -23,11 +23,12 @@ from collections.abc import Callable, Iterator
 from pathlib import Path
 from typing import Any
 
+from kvraft.service.consensus.watched_files import lacks_descriptors
 from kvraft.service.net.links import Links
 from kvraft.service.net.listening import NotYet
 from kvraft.service.net.server import Server
 from kvraft.service.node.node import Node
-from kvraft.service.node.settings import Settings
+from kvraft.service.node.settings import MOST_SCRAPES, Settings
 from kvraft.service.node.stopped_node import runs_already
 from kvraft.service.process.event_loop import run
 from kvraft.service.process.garbage_collection import exempt_from_collection
@@ -40,7 +41,7 @@ __all__ = ["connections_that_fit", "log_to_stderr", "serve", "serve_as_process"]
 log = logging.getLogger("kvraft")
 
 OWN_DESCRIPTORS = 64
-"""The descriptors that a node keeps for its files, its event loop, scrapes and its own connections to peers."""
+"""The descriptors that a node keeps for its files, its event loop and its own connections to peers."""
 
 
 def log_to_stderr(*, verbose: bool = False) -> None:
@@ -55,13 +56,14 @@ def log_to_stderr(*, verbose: bool = False) -> None:
         logging.getLogger("asyncio").setLevel(logging.WARNING)
 
 
-def connections_that_fit(wanted: int, *, ports: int) -> int:
+def connections_that_fit(wanted: int, *, ports: int, has_metrics: bool) -> int:
     """Returns how many connections each port may accept, so that they cannot use up the process's descriptors."""
     limit = resource.getrlimit(resource.RLIMIT_NOFILE)[0]
-    needed = wanted * ports + OWN_DESCRIPTORS
+    reserved = OWN_DESCRIPTORS + (MOST_SCRAPES if has_metrics else 0)
+    needed = wanted * ports + reserved
     if limit == resource.RLIM_INFINITY or limit >= needed:
         return wanted
-    allowed = max(limit - OWN_DESCRIPTORS, limit // 4) // ports
+    allowed = max(limit - reserved, limit // 4) // ports
     log.warning(
         "--max-connections is lowered from %d to %d, because this process may open only %d files; "
         "raise that limit (ulimit -n) to %d",
@@ -83,9 +85,12 @@ def serve_as_process(settings: Settings) -> int:
 
     last_resort = threading.Timer(min(settings.timing.disk_timeout, threading.TIMEOUT_MAX), leave)
 
-    async def main() -> int:
+    code = 1
+
+    async def main() -> None:
+        nonlocal code
         try:
-            return await serve(settings)
+            code = await serve(settings)
         except (PermissionError, NotADirectoryError, FileExistsError) as error:
             raise UsageError(f"{error}; --data must name a directory that this user may write") from None
         except UsageError as error:
@@ -96,9 +101,16 @@ def serve_as_process(settings: Settings) -> int:
             last_resort.start()
 
     try:
-        return run(main())
+        run(main())
+    except RuntimeError as error:
+        if not lacks_descriptors(error.__context__):
+            raise
+        # The node has ended, but uvloop needs two new descriptors to clean up, and is left in a broken state.
+        drain_stderr()
+        os._exit(code)
     finally:
         last_resort.cancel()
+    return code
 
 
 async def serve(
@@ -189,7 +201,8 @@ def _metrics(node: Node, server: Server) -> Iterator[None]:
         raise UsageError(f"metrics need prometheus-client ({error}): pip install 'raftlab[service]'") from None
     metrics = NodeMetrics(node, server)
     node.listeners.append(metrics)
-    endpoint = MetricsEndpoint(metrics.registry, settings.metrics_host, settings.metrics_port)
+    connections = min(MOST_SCRAPES, settings.limits.connections)
+    endpoint = MetricsEndpoint(metrics.registry, settings.metrics_host, settings.metrics_port, connections=connections)
     log.info("node %d shows metrics at %s", settings.id, endpoint.url)
     try:
         yield

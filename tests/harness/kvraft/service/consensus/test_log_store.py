@@ -76,6 +76,29 @@ def test_a_log_that_is_replaced_by_a_snapshot_is_begun_anew(tmp_path):
     assert reopened(tmp_path) == (1, 0, 4, 1, [(1, b"last")])
 
 
+@pytest.mark.parametrize(("function", "successes"), [("open", 0), ("open", 1), ("listdir", 0)])
+def test_a_save_with_a_snapshot_needs_no_new_descriptor(tmp_path, monkeypatch, function, successes):
+    opened = Opened(tmp_path, log_limit=1000)
+    opened.save(1, 0, 0, 0, 1, [(1, b"x" * 500)] * 4)
+    file = opened.store.write_snapshot([b"state at 3"])
+    real, calls = getattr(os, function), []
+
+    def starved(*arguments: Any) -> Any:
+        calls.append(arguments)
+        if len(calls) > successes:
+            raise OSError(errno.EMFILE, "Too many open files")
+        return real(*arguments)
+
+    with monkeypatch.context() as patch:
+        patch.setattr(os, function, starved)
+        opened.save(1, 0, 3, 1, 5, [], snapshot=file, rest=[(1, b"x" * 500)])
+        opened.save(1, 0, 3, 1, 5, [(1, b"last")])
+    opened.store.close()
+
+    assert (len(calls), opened.failures) == (successes + 1, [])
+    assert reopened(tmp_path) == (1, 0, 3, 1, [(1, b"x" * 500), (1, b"last")])
+
+
 def test_a_snapshot_that_no_save_names_does_not_count(tmp_path):
     opened = Opened(tmp_path)
     opened.save(1, 0, 0, 0, 1, [(1, b"a")])

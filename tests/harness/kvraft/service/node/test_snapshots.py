@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import errno
 import math
 import threading
 from collections.abc import Callable, Iterable
@@ -100,6 +101,21 @@ def test_the_nodes_own_snapshot_does_not_remove_the_one_that_comes_in(follower, 
     on_loop(test())
     assert node.raft.log.last_included_index == 9
     assert Path(node.raft.snapshot_data.path).exists()
+
+
+def test_a_lack_of_descriptors_only_delays_the_leaders_snapshot(follower, monkeypatch):
+    monkeypatch.setattr("kvraft.service.node.snapshots.POSTPONED_SECONDS", 0)
+    node, lack = follower(), OSError(errno.EMFILE, "Too many open files")
+    for owner, name in ((node.log_store, "write_snapshot"), (node.store, "load")):
+        fails_once = mock.Mock(wraps=getattr(owner, name), side_effect=[lack, mock.DEFAULT])
+        monkeypatch.setattr(owner, name, fails_once)
+
+    with pytest.raises(OSError, match="Too many"):
+        on_loop(node.receive_snapshot(1, InstallSnapshotArgs(TERM, 1, 5, TERM, b""), []))
+    on_loop(node.receive_snapshot(1, InstallSnapshotArgs(TERM, 1, 5, TERM, b""), []))
+
+    eventually(lambda: node.store.index == 5 or node.failed.done())
+    assert not node.failed.done()
 
 
 async def finish_work(node: Node) -> None:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import contextlib
 import os
+import resource
 import socket
 import subprocess
 import sys
@@ -15,6 +16,7 @@ from kvraft.rpc import Err
 from kvraft.service import Client
 from kvraft.service.process.queued_stderr import MOST_MESSAGES
 from tests.harness.kvraft.conftest import environment
+from tests.harness.skips import NotApplicable
 from tests.harness.waiting import eventually
 
 pytestmark = pytest.mark.slow
@@ -110,14 +112,18 @@ def test_messages_wait_in_order_and_those_that_do_not_fit_are_counted(full_pipe)
     assert len(numbers) <= MOST_MESSAGES + 1
 
 
-def test_connections_leave_a_node_the_descriptors_for_its_files(start, tmp_path):
+def test_connections_leave_a_node_the_descriptors_for_its_files(start, tmp_path, unused_port):
+    metrics_port = unused_port()
+    options = "--snapshot-bytes", "500", "--metrics-port", str(metrics_port)
     prelude = "import resource; resource.setrlimit(resource.RLIMIT_NOFILE, (150, 150))"
     with (tmp_path / "messages").open("w") as messages:
-        process, client, address = start("--snapshot-bytes", "500", prelude=prelude, stderr=messages)
+        process, client, address = start(*options, prelude=prelude, stderr=messages)
     client.put("first", "v", 0)
     host, _, port = address.rpartition(":")
 
     with contextlib.ExitStack() as stack:
+        for _ in range(100):
+            stack.enter_context(socket.create_connection(("127.0.0.1", metrics_port), PATIENCE))
         for _ in range(200):
             connection = stack.enter_context(socket.create_connection((host, int(port)), PATIENCE))
         with contextlib.suppress(ConnectionError):
@@ -126,4 +132,25 @@ def test_connections_leave_a_node_the_descriptors_for_its_files(start, tmp_path)
         eventually(lambda: list(tmp_path.glob("data/raft/snapshot-*[0-9]")))
 
     assert process.poll() is None
-    assert "--max-connections is lowered from 2000 to 86" in (tmp_path / "messages").read_text()
+    assert "--max-connections is lowered from 2000 to 78" in (tmp_path / "messages").read_text()
+
+
+@pytest.mark.skipif(sys.platform != "linux", reason=NotApplicable("only Linux changes the limits of another process"))
+def test_a_node_without_any_descriptor_postpones_its_snapshot_and_stops_in_good_order(start, tmp_path):
+    messages = tmp_path / "messages"
+    with messages.open("w") as stderr:
+        process, client, _ = start("--snapshot-bytes", "500", stderr=stderr)
+    client.put("first", "v", 0)
+    usual, hard = resource.prlimit(process.pid, resource.RLIMIT_NOFILE)
+
+    resource.prlimit(process.pid, resource.RLIMIT_NOFILE, (3, hard))
+    assert client.put("large", "v" * 1000, 0) is Err.OK
+    eventually(lambda: "a snapshot is postponed" in messages.read_text())
+    assert client.put("later", "v", 0) is Err.OK
+    resource.prlimit(process.pid, resource.RLIMIT_NOFILE, (usual, hard))
+    eventually(lambda: list(tmp_path.glob("data/raft/snapshot-*[0-9]")))
+    resource.prlimit(process.pid, resource.RLIMIT_NOFILE, (3, hard))
+    process.terminate()
+
+    assert process.wait(PATIENCE) == 0
+    assert "Traceback" not in messages.read_text()
