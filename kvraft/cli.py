@@ -83,10 +83,22 @@ def _allow_many_connections() -> None:
         )
 
 
+def _open_closed_streams() -> None:
+    """Opens /dev/null in place of each closed standard stream.
+
+    Otherwise the next file or socket would get that stream's descriptor. gRPC's messages would be written into it, and
+    uvloop aborts the process when it closes such a descriptor.
+    """
+    while (descriptor := os.open(os.devnull, os.O_RDWR)) <= 2:
+        os.set_inheritable(descriptor, True)
+    os.close(descriptor)
+
+
 def main() -> None:
     """Runs `kvraft`. Exit codes: 0 done; 1 the service failed or refused; 2 misuse; 3 not done (see `put --help`)."""
     if sys.argv[1:] == ["--version"]:  # works without the packages of the service
         _app_without_commands()()
+    _open_closed_streams()
     os.environ.update(grpc_environment())
     _allow_many_connections()
     if isinstance(sys.stdout, io.TextIOWrapper):

@@ -62,6 +62,15 @@ def start(tmp_path, unused_address, patient_clients):
         yield start_node
 
 
+def test_a_node_with_a_closed_stderr_serves_and_obeys_sigterm(start):
+    process, client, _ = start(prelude="import os, sys; os.close(2); sys.stderr = sys.__stderr__ = None", stderr=None)
+
+    assert client.put("k", "v", 0) is Err.OK
+    process.terminate()
+
+    assert process.wait(PATIENCE) == 0
+
+
 def test_a_node_with_a_blocked_stderr_serves_and_obeys_sigterm(start, full_pipe):
     process, client, _ = start("--verbose", stderr=full_pipe[1])
 
