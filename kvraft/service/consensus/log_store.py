@@ -62,10 +62,14 @@ class SnapshotFile(NamedTuple):
     """A complete, durable snapshot file.
 
     Once a save refers to the file, it is "in force": it is the node's current snapshot.
+
+    Attributes:
+        modified_ns: the file's time of modification when it was written or verified, or None if that is unknown.
     """
 
     path: str
     ref: wal.SnapshotRef
+    modified_ns: int | None = None
 
     def __len__(self) -> int:
         return self.ref.length
@@ -271,7 +275,7 @@ class LogStore(Contents):
         """Schedules a check on the writer thread that the disk and the directory still work.
 
         If nothing was saved since the last probe, the check writes and syncs the log. If the current snapshot's file is
-        gone or has the wrong size, `on_missing` is called on the store's thread.
+        gone or has been modified, `on_missing` is called on the store's thread.
         """
         if not self._is_probing:
             is_idle, self._probed_saves = self._probed_saves == self._saves, self._saves
@@ -315,7 +319,13 @@ class LogStore(Contents):
         with self._directory():
             self._files.rename(f"{name}.tmp", name)
             self._files.fsync_directory()
-        return SnapshotFile(self._files.path(name), wal.SnapshotRef(number, length, crc))
+        return self._dated(self._files.path(name), wal.SnapshotRef(number, length, crc))
+
+    def _dated(self, path: str, ref: wal.SnapshotRef) -> SnapshotFile:
+        try:
+            return SnapshotFile(path, ref, self._files.in_folder("a check of the snapshot", os.stat, path).st_mtime_ns)
+        except OSError:  # the probes then go by the size alone
+            return SnapshotFile(path, ref)
 
     @contextlib.contextmanager
     def _directory(self) -> Iterator[None]:
@@ -390,15 +400,16 @@ class LogStore(Contents):
             self._log.fsync()
         snapshot = self.snapshot
         if snapshot is not None and self._is_lost(snapshot):
-            error = wal.corruption(snapshot.path, 0, "it is missing, or its size has changed")
+            error = wal.corruption(snapshot.path, 0, "it is missing, or has been modified")
             self._deliver(lambda: on_missing(snapshot, error))
         self._is_probing = False
 
     def _is_lost(self, snapshot: SnapshotFile) -> bool:
         try:
-            return self._files.in_folder("a check of the snapshot", os.path.getsize, snapshot.path) != len(snapshot)
+            found = self._files.in_folder("a check of the snapshot", os.stat, snapshot.path)
         except OSError as error:  # any other error says nothing about the file, and the next probe tries again
             return isinstance(error, FileNotFoundError)
+        return found.st_size != len(snapshot) or snapshot.modified_ns not in (None, found.st_mtime_ns)
 
     def _commit(self, changes: list[Change], ref: wal.SnapshotRef | None, begins_log: bool) -> int:
         """Makes `changes` durable. Returns the number of bytes written."""
@@ -451,6 +462,7 @@ class LogStore(Contents):
             )
         self.replay(records, self._files.path)
         if self.snapshot is not None:
+            self.snapshot = self._dated(self.snapshot.path, self.snapshot.ref)
             self.snapshot.check()
 
 
