@@ -13,7 +13,7 @@ import random
 import threading
 import time
 
-from prometheus_client import CollectorRegistry
+from prometheus_client import CollectorRegistry, disable_created_metrics
 
 from kvraft.rpc import Err
 from kvraft.service import Client, Refused, Unavailable
@@ -60,6 +60,7 @@ def main() -> None:
         "--seconds", type=float, default=float("inf"), help="stop after this many seconds (default: never)"
     )
     arguments = parser.parse_args()
+    disable_created_metrics()
     registry = CollectorRegistry()
     endpoint = MetricsEndpoint(registry, port=arguments.metrics_port)
     print(f"metrics: {endpoint.url}", flush=True)

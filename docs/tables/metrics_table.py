@@ -37,17 +37,14 @@ def _alerts() -> Iterator[str]:
 def _series_in(file: Path) -> Iterator[tuple[str, list[str], str]]:
     """Yields the name, the labels and the help string of each series that a module defines."""
     calls = (node for node in ast.walk(ast.parse(file.read_text(encoding="utf-8"))) if isinstance(node, ast.Call))
-    labels: list[str] = []
     for call in sorted(calls, key=lambda call: call.lineno):
         match ast.unparse(call.func), call.args:
-            case "Counters" | "Gauges" | "Histograms" | "gauge", [ast.Constant() as name, text, *rest]:
+            case "counter" | "level" | "histogram" | "_GroupHistogram" | "gauge", [ast.Constant() as name, text, *rest]:
                 labels = ast.literal_eval(rest[0]) if rest else []
             case "mine", [ast.Constant() as name, text, _]:
                 labels = ["node"]
             case "CounterMetricFamily", [ast.Constant() as name, text, _]:
                 labels = []
-            case "CountsOf", [_, ast.Constant() as name, text]:
-                pass  # it has the labels of its histogram, which is defined just before it
             case _:
                 continue
         yield ast.literal_eval(name), labels, ast.literal_eval(text)

@@ -6,7 +6,7 @@ import functools
 from collections.abc import Sequence
 from typing import Any
 
-from prometheus_client import CollectorRegistry
+from prometheus_client import CollectorRegistry, disable_created_metrics
 
 from kvraft.service.client import AsyncClient
 from kvraft.service.client_metrics import ClientMetrics
@@ -26,6 +26,7 @@ def connect(addresses: Sequence[str], *, metrics_port: int, **options: Any) -> A
 
 @functools.cache  # all clients of the process count in the same series
 def _metrics_at(port: int) -> ClientMetrics:
+    disable_created_metrics()  # type: ignore[no-untyped-call]
     registry = CollectorRegistry()
     metrics = ClientMetrics(registry)
     MetricsEndpoint(registry, port=port)  # it serves until the process ends

@@ -15,7 +15,7 @@ from kvraft.service.net.server import Server
 from kvraft.service.node.budget import Budget
 from kvraft.service.node.health import REASONS
 from kvraft.service.node.node import Node
-from labrpc.base.tallies import gauge
+from labrpc.base.metrics import gauge
 from raft.raft import Role
 
 __all__ = ["SCRAPE_TIMEOUT", "NodeGauges", "NotReadable"]

@@ -195,10 +195,14 @@ def _metrics(node: Node, server: Server) -> Iterator[None]:
         yield
         return
     try:
+        from prometheus_client import disable_created_metrics
+
         from kvraft.service.metrics.metrics import NodeMetrics
         from kvraft.service.metrics_endpoint import MetricsEndpoint
     except ImportError as error:
         raise UsageError(f"metrics need prometheus-client ({error}): pip install 'raftlab[service]'") from None
+    # The library would add a series NAME_created to each counter and histogram.
+    disable_created_metrics()  # type: ignore[no-untyped-call]
     metrics = NodeMetrics(node, server)
     node.listeners.append(metrics)
     connections = min(MOST_SCRAPES, settings.limits.connections)

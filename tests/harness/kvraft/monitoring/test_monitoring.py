@@ -353,8 +353,9 @@ def fail_in_every_way(cluster: Processes, metrics: ClientMetrics, nobody: str) -
     on_loop(cancel())
 
 
-def ways_of(metrics: ClientMetrics) -> set[str]:
-    return {reason for each in metrics._failures for reason, count in each.items() if count.value}
+def ways_of(registry: CollectorRegistry) -> set[str]:
+    samples = (sample for family in registry.collect() for sample in family.samples)
+    return {sample.labels["reason"] for sample in samples if sample.name == "kv_client_failures_total" and sample.value}
 
 
 @pytest.mark.weekly
@@ -408,7 +409,7 @@ def test_every_panel_and_alert_finds_what_it_asks_for(tmp_path, unused_port, unu
                 with contextlib.suppress(Unavailable, Refused):
                     client.transfer_leadership(node, (cluster.leader(client) + 1) % 3)
             time.sleep(4 * INTERVAL)
-        assert ways_of(metrics) >= set(CLIENT_FAILURES) - {"maybe"}
+        assert ways_of(registry) >= set(CLIENT_FAILURES) - {"maybe"}
         assert_everything_is_found(prometheus, began)
 
 
