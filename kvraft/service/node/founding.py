@@ -15,11 +15,11 @@ from collections.abc import Callable
 
 from kvraft.service.consensus.events import Listener
 from kvraft.service.consensus.log_store import LogStore, SnapshotFile
+from kvraft.service.consensus.messages import PreVoteArgs, PreVoteReply, TimeoutNowArgs, TimeoutNowReply
 from kvraft.service.consensus.transport import Sender
 from kvraft.service.node.seen import SEEN, Seen
 from labrpc import decode, encode
 from raft.messages import InstallSnapshotArgs, RequestVoteArgs, RequestVoteReply
-from raft.production import PreVoteArgs, PreVoteReply, TimeoutNowArgs, TimeoutNowReply
 
 __all__ = ["Founding"]
 

@@ -7,12 +7,12 @@ import json
 import logging
 
 import pytest
+from kvraft.service.consensus.messages import PreVoteArgs, SuccessorVoteArgs, TimeoutNowArgs
 
 from kvraft.rpc import Err
 from kvraft.service import Listener
 from labrpc import decode, encode
 from raft.messages import RequestVoteArgs
-from raft.production import PreVoteArgs, SuccessorVoteArgs, TimeoutNowArgs
 from tests.harness.kvraft.conftest import kvraft, on_loop
 from tests.harness.waiting import eventually
 
