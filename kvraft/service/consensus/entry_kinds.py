@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import msgspec
 
-from raft.membership import Membership
+from kvraft.service.consensus.membership import Membership
 
 __all__ = ["MEMBERSHIP", "RESTORE", "is_administrative", "membership_command", "membership_in"]
 

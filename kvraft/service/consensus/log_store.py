@@ -22,12 +22,12 @@ from typing import Any, NamedTuple
 import msgspec
 
 from kvraft.service.consensus.events import SaveTimes
+from kvraft.service.consensus.membership import Membership
 from kvraft.service.consensus.watched_files import DiskCalls, WatchedFiles, lacks_descriptors
 from labrpc.errors import UsageError
 from labrpc.storage import wal
 from labrpc.storage.durable_log import DurableLog, checked_snapshot, snapshot_name
 from labrpc.storage.files import Files, RealFiles
-from raft.membership import Membership
 
 __all__ = ["FORMAT_TEXT", "Change", "Contents", "LogStore", "Save", "SnapshotFile"]
 

@@ -13,8 +13,8 @@ import time
 from collections.abc import Callable
 from typing import NamedTuple
 
+from kvraft.service.consensus.production import ProductionRaft
 from kvraft.service.consensus.transport import Sender
-from raft.production import ProductionRaft
 from raft.raft import Role
 from raft.rules import majority
 

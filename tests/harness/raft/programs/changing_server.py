@@ -5,8 +5,8 @@ from __future__ import annotations
 import queue
 import threading
 
+from kvraft.service.consensus.production import Options, ProductionRaft
 from labrpc import decode, encode
-from raft.production import Options, ProductionRaft
 from tester.programs.raft_server import StartControls
 
 

@@ -6,8 +6,8 @@ import queue
 import threading
 from typing import Any
 
+from kvraft.service.consensus.production import Options, ProductionRaft
 from labrpc.hosts.host_program import ProgramHost
-from raft.production import Options, ProductionRaft
 from tester.programs.raft_server import StartControls
 
 

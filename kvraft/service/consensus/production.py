@@ -15,8 +15,8 @@ from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from typing import Any, ClassVar
 
+from kvraft.service.consensus.membership import Membership, MembershipHistory
 from labrpc import ClientEnd, Persister, decode, encode, message, rpc
-from raft.membership import Membership, MembershipHistory
 from raft.messages import (
     InstallSnapshotArgs,
     InstallSnapshotReply,

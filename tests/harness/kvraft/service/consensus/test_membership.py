@@ -9,10 +9,10 @@ from types import SimpleNamespace
 
 import pytest
 
+from kvraft.service.consensus.membership import Membership
+from kvraft.service.consensus.production import Options, ProductionRaft
 from labrpc import decode, encode
 from raft import Role
-from raft.membership import Membership
-from raft.production import Options, ProductionRaft
 from tester.clusters import run as runs
 from tester.clusters.cluster import Cluster
 
@@ -73,7 +73,7 @@ class Servers(list):
 def led_by_0(monkeypatch):
     servers = Servers()
     monkeypatch.setattr(ProductionRaft, "_spawn", lambda *_: None)
-    monkeypatch.setattr("raft.production.time", SimpleNamespace(monotonic=lambda: servers.now))
+    monkeypatch.setattr("kvraft.service.consensus.production.time", SimpleNamespace(monotonic=lambda: servers.now))
 
     def make(founders=3):
         servers.founders = founders
