@@ -6,8 +6,6 @@
     rules.py        the paper's rules that are pure functions: majorities, which log is more up to date
     log.py          the log
     raft.py         Raft: roles, elections, replication, persistence, compaction
-    membership.py   who belongs to a cluster, for production.py
-    production.py   ProductionRaft: what a production cluster adds, such as pre-votes and leases
 
 Read them in this order.
 """

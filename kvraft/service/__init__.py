@@ -15,7 +15,7 @@
     metrics_endpoint.py   the metrics over HTTP
 
 The docstring of each package lists its files. The service runs the same Raft code that students read: `EventRaft`
-extends `ProductionRaft`, which extends `Raft`. A `Node` does not need gRPC, and runs on any `Transport`.
+extends `Raft`. A `Node` does not need gRPC, and runs on any `Transport`.
 """
 
 import importlib

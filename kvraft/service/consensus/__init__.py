@@ -1,6 +1,9 @@
 """Raft as the service runs it: the rules of `raft/` on an event loop, with its log on the disk.
 
-event_raft.py     EventRaft: saves Raft's state, and sends its requests to the peers
+event_raft.py     EventRaft: the lab's Raft with pre-vote, check-quorum, leases, transfers and changes of membership
+membership.py     who belongs to the cluster, and how the log says so
+messages.py       the messages that the lab's Raft lacks
+peer_traffic.py   sends requests to the peers, and passes their replies to Raft
 progress.py       the requests in flight to one peer, and how many more may be sent
 elections.py      the election timer, and the record of who leads
 read_rounds.py    confirms leadership for reads, by a round of messages or by the lease

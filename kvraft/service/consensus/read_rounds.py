@@ -2,23 +2,28 @@
 
     read, read, read --> one message to a majority --> its answers --> all three get the index that was committed
 
-The lease is that of `ProductionRaft`, except that it becomes invalid when the machine is suspended.
+A leader that holds a lease needs no round at all (§6.4.1).
 """
 
 from __future__ import annotations
 
 import asyncio
 import sys
+import threading
 import time
 from collections.abc import Callable
-from typing import NamedTuple
+from typing import NamedTuple, Protocol
 
-from kvraft.service.consensus.production import ProductionRaft
+from kvraft.service.consensus.membership import Membership
+from kvraft.service.consensus.progress import Progress
 from kvraft.service.consensus.transport import Sender
 from raft.raft import Role
 from raft.rules import majority
 
 __all__ = ["Callback", "ReadRounds"]
+
+MAX_CLOCK_DRIFT = 0.05
+"""By how much the speeds of two servers' clocks may differ, as a fraction. A lease ends that much earlier."""
 
 SHORTEST_SLEEP = 0.005
 """A suspension of the machine is ignored if it is shorter than this many seconds.
@@ -30,6 +35,27 @@ ROUND_PATIENCE = 0.01
 """A round first asks only enough servers for a majority. After this many seconds, it asks the remaining ones too."""
 
 Callback = Callable[[int | None], object]
+
+
+class Leader(Protocol):
+    """The part of `EventRaft` that `ReadRounds` inspects."""
+
+    me: int
+    mu: threading.Lock
+    killed: bool
+    role: Role
+    current_term: int
+    commit_index: int
+    election_timeout: tuple[float, float]
+    membership: Membership
+    others: list[int]
+    heard_at: list[float]
+    progress_of: list[Progress]
+    transfer_target: int | None
+
+    def may_read_locked(self) -> bool: ...
+
+    def quorum_heard_at_locked(self) -> float: ...
 
 
 class Round(NamedTuple):
@@ -48,35 +74,33 @@ class Round(NamedTuple):
 class ReadRounds:
     """Confirms the leadership of `raft` for waiting reads, one round of messages at a time.
 
-    It inspects the fields of `raft`, but changes them only through the callbacks that it is given.
+    `send_now` makes the next request to a peer due.
     """
 
-    def __init__(
-        self,
-        raft: ProductionRaft,
-        sender: Sender,
-        may_read: Callable[[], bool],
-        quorum_heard_at: Callable[[], float],
-        send_now: Callable[[int], None],
-        asked_before: Callable[[float], list[int]],
-    ) -> None:
-        self._loop, self._sender, self._asked_before = asyncio.get_running_loop(), sender, asked_before
-        self._raft, self._may_read, self._quorum_heard_at, self._send_now = raft, may_read, quorum_heard_at, send_now
+    def __init__(self, raft: Leader, sender: Sender, send_now: Callable[[int], None]) -> None:
+        self._loop = asyncio.get_running_loop()
+        self._raft, self._sender, self._send_now = raft, sender, send_now
         # Reads that wait for the next round, and the round under way.
         self.waiting: list[Callback] = []
         self.round: Round | None = None
         # The machine's total suspended time at the last lease check, and when a suspension was last detected.
         self._slept, self._awake_since = _seconds_asleep(), 0.0
 
-    def may_trust_lease_locked(self) -> bool:
-        """Whether a majority has answered since this machine was last suspended.
+    def has_lease_locked(self) -> bool:
+        """Whether no other server can have been elected yet.
 
-        A suspension stops this node's clock but not those of its peers, so an older lease may have expired unnoticed.
+        A majority has answered requests that were sent at time t or later. Each of these servers refuses votes for the
+        shortest election timeout after it got the request. So no other server can be elected before t plus that
+        timeout, measured by the fastest clock.
+
+        A suspension of the machine stops this node's clock but not those of its peers, so it ends the lease.
         """
         asleep = _seconds_asleep()
         if asleep > self._slept + SHORTEST_SLEEP:
             self._slept, self._awake_since = asleep, time.monotonic()
-        return self._quorum_heard_at() >= self._awake_since
+        began = self._raft.quorum_heard_at_locked()
+        lease = self._raft.election_timeout[0] * (1 - MAX_CLOCK_DRIFT)
+        return began >= self._awake_since and time.monotonic() < began + lease
 
     def begin_locked(self) -> None:
         """Begins a round for the waiting reads, unless a round is already under way."""
@@ -85,7 +109,7 @@ class ReadRounds:
             return
         if raft.role is not Role.LEADER or raft.killed or raft.transfer_target is not None:
             self._loop.call_soon(self.fail)
-        elif self._may_read():
+        elif raft.may_read_locked():
             timer = self._loop.call_later(ROUND_PATIENCE, self._ask_others)
             self.round = Round(time.monotonic(), raft.current_term, raft.commit_index, self.waiting, timer)
             self.waiting = []
@@ -106,7 +130,7 @@ class ReadRounds:
         if self.round is None:
             return
         raft, (asked_at, term, index, reads, timer) = self._raft, self.round
-        if raft.role is Role.LEADER and raft.current_term == term and self._quorum_heard_at() >= asked_at:
+        if raft.role is Role.LEADER and raft.current_term == term and raft.quorum_heard_at_locked() >= asked_at:
             self.round = None
             timer.cancel()
             for callback in reads:
@@ -128,8 +152,9 @@ class ReadRounds:
         raft = self._raft
         with raft.mu:
             if self.round and raft.role is Role.LEADER:
-                for peer in filter(self._sender.is_connected, self._asked_before(self.round.asked_at)):
-                    self._send_now(peer)
+                for peer in filter(self._sender.is_connected, raft.others):
+                    if raft.progress_of[peer].asked_at < self.round.asked_at:
+                        self._send_now(peer)
 
 
 def _seconds_asleep() -> float:

@@ -7,7 +7,6 @@ from __future__ import annotations
 
 import datetime
 import math
-import re
 import time
 from collections.abc import Collection
 from dataclasses import replace
@@ -28,9 +27,6 @@ from tester.parts import PARTS, is_raft_part, with_foundations
 
 __all__ = ["announce_raft", "with_raft_if_due"]
 
-_UNGIVEN_MODULES = re.compile(rb"(?m)^    (?:membership|production)\.py .*\n")
-"""The lines of raft/__init__.py that describe modules which only the real service needs."""
-
 
 def with_raft_if_due(release: Release, course: Course, earlier: Marker | None) -> Release:
     """Adds the Raft if its time has come, or if the lab with the marker `earlier` has it already.
@@ -43,7 +39,6 @@ def with_raft_if_due(release: Release, course: Course, earlier: Marker | None) -
         return release
     _, reference = skeleton_and_reference("raft")
     given = {GIVEN_RAFT + path.removeprefix("raft/"): source for path, source in reference.items()}
-    given[f"{GIVEN_RAFT}__init__.py"] = _UNGIVEN_MODULES.sub(b"", reference["raft/__init__.py"])
     return replace(release, files={**release.files, **given})
 
 

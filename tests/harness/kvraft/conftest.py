@@ -164,7 +164,7 @@ class LocalCluster:
 
         def leads(raft: EventRaft) -> bool:
             with raft.mu:
-                return raft._may_read_locked()
+                return raft.may_read_locked()
 
         return int(eventually(lambda: [number for number in self.running if leads(self.node(number).raft)])[-1])
 

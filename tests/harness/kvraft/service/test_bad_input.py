@@ -272,7 +272,7 @@ def test_a_peer_that_answers_garbage_is_asked_again(local, monkeypatch, caplog):
     with cluster.client() as client:
         client.put("a", "0", 0)
         leader, peer = cluster.node(cluster.leader()), cluster.followers()[0]
-        on_reply, garbled = leader.raft.on_reply, []
+        on_reply, garbled = leader.raft.traffic.on_reply, []
 
         def garble(sender: int, sequence: int, payload: bytes) -> None:
             if sender == peer and not garbled:
@@ -280,7 +280,7 @@ def test_a_peer_that_answers_garbage_is_asked_again(local, monkeypatch, caplog):
                 payload = b"garbage"
             on_reply(sender, sequence, payload)
 
-        monkeypatch.setattr(leader.raft, "on_reply", garble)
+        monkeypatch.setattr(leader.raft.traffic, "on_reply", garble)
         eventually(lambda: garbled)
         assert client.put("a", "1", 1) is Err.OK
         eventually(lambda: leader.raft.match_index[peer] == leader.raft.log.last_index)

@@ -22,7 +22,7 @@ SECONDS, MOST_RESTARTS, MOST_MESSAGES = 4, 4, 300
 """No step of a storm begins after one of these is reached. They bound the CPU time of a seed."""
 
 _SMALL_LIMITS = {
-    "kvraft.service.consensus.event_raft.MOST_APPEND_BYTES": 100,
+    "kvraft.service.consensus.peer_traffic.MOST_APPEND_BYTES": 100,
     "kvraft.service.consensus.log_store._ENTRIES_A_RECORD": 3,
     "kvraft.service.consensus.log_store._PIECE": 30,
     "kvraft.service.node.node.MOST_BATCH_BYTES": 20,
