@@ -13,7 +13,7 @@ from labrpc.hosts.coroutines import host_loop
 from labrpc.hosts.server_api import Annotation, AsyncClientEnd, ClientEnd, annotate, rpc
 from labrpc.sharding import SHARDS, Configuration, shard_of
 from labrpc.storage.disk_persister import DiskPersister
-from labrpc.storage.persister import MemoryPersister, Persister
+from labrpc.storage.persister import MemoryPersister, Persister, SaveFuture
 from labrpc.storage.value_disk import Disk
 from labrpc.storage.wal import DiskCorruption
 from labrpc.wire.codec import CodecError, decode, encode, message
@@ -33,6 +33,7 @@ __all__ = [
     "MemoryPersister",
     "NoEffect",
     "Persister",
+    "SaveFuture",
     "UsageError",
     "annotate",
     "decode",

@@ -69,13 +69,14 @@ FEATURES = {
         "2D",
         RAFT,
         """
-        def entries_only(self, peer, whole=Raft._request_locked):
-            request = whole(self, peer)
-            if isinstance(request, InstallSnapshotArgs):
+        def entries_only(self, peer, whole=Raft._prepare_call_locked):
+            send, args = whole(self, peer)
+            if isinstance(args, InstallSnapshotArgs):
                 log = self.log
-                return AppendEntriesArgs(request.term, self.me, log.last_index, log.last_term, [], self.commit_index)
-            return request
-        Raft._request_locked = entries_only
+                heartbeat = AppendEntriesArgs(args.term, self.me, log.last_index, log.last_term, [], self.commit_index)
+                return self._send_append_entries, heartbeat
+            return send, args
+        Raft._prepare_call_locked = entries_only
         """,
     ),
     "retries": Feature(

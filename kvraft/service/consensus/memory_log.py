@@ -82,5 +82,5 @@ class RecordedLog(Log):
         return [(entry.term, entry.command) for entry in self.entries(first, len(self._entries))]
 
     def _bytes_between(self, first: int, last: int) -> int:
-        encoded = self._encoded[first - self._base : last + 1 - self._base]
+        encoded = self._encoded[first - self.first_index : last + 1 - self.first_index]
         return sum(map(len, encoded)) + _ENTRY_BYTES * len(encoded)

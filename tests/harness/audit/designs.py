@@ -39,12 +39,7 @@ def _with_usual_names(raft: Any, role: str, log: Log) -> State:
 
 
 def _reference(raft: Any) -> State:
-    """`compact` empties the places of the entries before it raises `last_included_index`."""
-    compacted, entries, base = raft.log.last_included_index, raft.log._entries, raft.log._base
-    empty_place = type(raft.log).compact.__globals__["_COMPACTED"]
-    while 0 <= compacted + 1 - base < len(entries) and entries[compacted + 1 - base] is empty_place:
-        compacted += 1
-    log = _log(compacted, entries, first=base)
+    log = _log(raft.log.last_included_index, raft.log._entries)
     return _with_usual_names(raft, raft.role.name, log)
 
 
@@ -107,7 +102,7 @@ _READERS: dict[str, Callable[[Any], State]] = {
     "offset": _only_at_heartbeats,
     "tail": _batching,
     "base": _a_thread_a_call,
-    "log._base": _reference,
+    "log._encoded": _reference,
     "log.base_index": _coroutines,
     "log.base": _thread_a_peer,
 }

@@ -85,7 +85,7 @@ def test_a_raft_that_takes_more_arguments_is_seen_too(tmp_path):
     )
     source = (solution / "raft" / "raft.py").read_text()
     (solution / "raft" / "raft.py").write_text(
-        source.replace("apply_ch: queue.Queue[Any]) -> None:", 'apply_ch: queue.Queue[Any], name: str = "") -> None:')
+        source.replace("apply_ch: Queue[ApplyMsg]) -> None:", 'apply_ch: Queue[ApplyMsg], name: str = "") -> None:')
     )
     with RSMCluster(Run(3, Options(solution=solution)), 3) as cluster:
         cluster.submit("inc")

@@ -16,7 +16,7 @@ def follow_handout_0(lab: Path) -> None:
     page, file = lab / "docs/handouts/0.md", lab / "raft/raft.py"
     state, method = (block.text for block in blocks_of(page) if block.kind == "python")
     added = textwrap.indent(state, " " * 8) + textwrap.indent(method, " " * 4)
-    code = file.read_text(encoding="utf-8").replace("import queue", "import queue, threading, time")
+    code = file.read_text(encoding="utf-8")
     code = code.replace("    def start(", f"{added}    def start(")
     for name, value in re.findall(r"^\| `(\w+)` \| `(.*)` \|$", page.read_text(encoding="utf-8"), re.MULTILINE):
         code = re.sub(rf"(?s)(def {name}\(.*?)raise ", rf"\1with self.lock: return {value}\n        raise ", code)

@@ -146,8 +146,8 @@ MISTAKES = {
         test_figure_2_servers.test_a_candidate_yields_to_the_leader_of_its_own_term,
     ),
     "ignores newer terms in replies": Mistake(
-        "if reply.term > self.current_term:  # All Servers",
-        "if reply.term < 0:",
+        "if reply_term > self.current_term:",
+        "if reply_term < 0:",
         test_figure_2_servers.test_a_reply_of_a_newer_term_makes_a_follower,
         {"kind": "AppendEntries"},
     ),
@@ -208,13 +208,13 @@ MISTAKES = {
         test_figure_2_servers.test_a_leader_that_steps_down_sends_nothing_more,
     ),
     "gives up a call before the reply can arrive": Mistake(
-        "request, timeout=RPC_TIMEOUT)",
-        "request, timeout=0.001)",
+        "RPC_TIMEOUT = 0.1",
+        "RPC_TIMEOUT = 0.001",
         test_section_5.test_at_most_one_message_to_a_peer_is_under_way,
     ),
     "calls one peer after the other": Mistake(
-        "            reply = self.peers[peer].call(",
-        "            time.sleep(0.01 * peer)\n            reply = self.peers[peer].call(",
+        "            send(peer, args)",
+        "            time.sleep(0.01 * peer)\n            send(peer, args)",
         test_section_5.test_peers_are_called_in_parallel,
     ),
     # ------------------------------------------------------------------ the follower's log
@@ -342,7 +342,7 @@ MISTAKES = {
         test_figure_13.test_a_snapshot_of_the_current_term_is_answered_with_it,
     ),
     "counts a snapshot's acknowledgement for the whole log": Mistake(
-        "self._matched_locked(peer, request.last_included_index)",
+        "self._matched_locked(peer, args.last_included_index)",
         "self._matched_locked(peer, self.log.last_index)",
         test_section_7.test_a_follower_that_has_the_snapshot_counts_for_what_it_covers_only,
     ),

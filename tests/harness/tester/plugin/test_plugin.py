@@ -203,8 +203,8 @@ def test_journals_and_histories_are_kept_in_the_given_folder(run_pytest, tmp_pat
 
 
 def test_warnings_of_the_lab_are_pytest_warnings(run_pytest, tmp_path):
-    call = "            reply = self.peers[peer].call(self.methods[type(request)], request, timeout=RPC_TIMEOUT)\n"
-    solution = changed_reference(tmp_path / "solution", call, f"            with self.mu:\n    {call}")
+    call = 'reply = self.peers[peer].call("Raft.request_vote"'
+    solution = changed_reference(tmp_path / "solution", call, f"with self.mu:\n            {call}")
     result = run_pytest("-k", "initial or test_idle", "--seed", "3", "--solution", str(solution))
     assert (
         result.stdout.str().count("LabWarning: RPC Raft.request_vote is made while holding Raft.mu at raft/raft.py:")

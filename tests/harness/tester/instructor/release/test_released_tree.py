@@ -289,8 +289,7 @@ def with_election(lab: Path, bodies: dict[str, str] = ELECTION) -> Path:
                 lines[last.lineno - 1 : last.end_lineno] = body
             else:
                 lines[last.end_lineno or 0 : last.end_lineno or 0] = body
-    text = "\n".join(lines).replace("import queue\n", "import queue\nimport random\nimport threading\nimport time\n")
-    file.write_text(text + "\n")
+    file.write_text("\n".join(lines) + "\n")
     return lab
 
 

@@ -42,7 +42,7 @@ def test_the_line_that_cleared_a_vote_is_the_clue_and_the_second_call(report):
 @pytest.mark.slow
 def test_the_commit_that_allowed_an_apply_is_the_first_call(report):
     first = report("older-term-committed", run=("test_deposed_by_a_loser", 1)).causes.brief_chain[0]
-    assert first.function == "Raft._handle_reply_locked(peer=0)"
+    assert first.function == "Raft._send_append_entries(peer=0)"
     assert {"if index > self.commit_index:", "self.commit_index = index"} <= set(rows(first))
 
 
