@@ -11,6 +11,8 @@ operation can have one of two marks:
   may return, and until then a step may still use it. An observer is never used, so it only needs credit. An operation
   that never returned has credit from the start, since it may not have taken effect at all.
 
+In the code, `used` and `credited` are bit masks of the operations with these marks, and `index` names an operation.
+
 At each stage, one operation is about to return. If it is used or credited, the search goes on to the next stage.
 Otherwise the search takes steps until that operation has a mark. `Traits` defines *observer*, *total* and *blind*.
 
@@ -57,13 +59,13 @@ from tester.porcupine.operation_timeline import Timeline
 
 __all__ = ["StageSearch", "identical", "traits_of"]
 
+# These four are plain tuples, because the search builds them at each step and a named tuple is slower to build.
 _Path: TypeAlias = "tuple[_Path, int, int] | None"
 """A linked list of the steps that changed the state, newest first: (the earlier steps, stage, operation)."""
 
 _Configuration: TypeAlias = "tuple[int, int, Any]"
 """(used, credited, state). The stage is known from the context."""
 
-# The next two are plain tuples, because the search builds them at each step and a named tuple is slower to build.
 _Reached: TypeAlias = "tuple[int, int, int, Any, _Path]"
 """(stage, used, credited, state, path): a configuration, and the steps that have led to it."""
 
@@ -76,7 +78,7 @@ _PAUSE = 500
 """The search pauses after this many configurations."""
 
 _NO_TRAITS = Traits()
-_WITHOUT_PARTS = frozenset((str, int, float, bool, type(None)))
+_TYPES_WITHOUT_PARTS = frozenset((str, int, float, bool, type(None)))
 
 
 def traits_of(stepper: Stepper) -> list[Traits]:
@@ -114,41 +116,45 @@ class StageSearch:
     ) -> None:
         self.verdict = CheckResult.UNKNOWN
         self.stuck: int | None = None
-        self.configurations = self.last_progress = 0
+        self.configurations = 0
+        self.last_progress = 0
         self.stepper = stepper
         operations = stepper.operations
-        unneeded = frozenset(
+        unanswered_observers = frozenset(
             index
             for index, operation in enumerate(operations)
             if operation.return_time is None and traits[index].observer
         )
-        self.timeline = Timeline(operations, unneeded, most_pending=most_pending)
+        self.timeline = Timeline(operations, unneeded=unanswered_observers, most_pending=most_pending)
         self.traits = traits
         self.foresight = None if model.foresight is None or stepper.boxed else model.foresight(self.timeline)
         # Traits refer to unboxed states, and a state's box may be dropped and recreated, so the two cannot be compared.
-        self._trusted = not stepper.boxed
+        self._uses_states_of_traits = not stepper.boxed
         self._aspect = None if stepper.boxed else model.aspect
         self._look_ahead = look_ahead
         self.deepest = 0
         self._deepest_path: _Path = None
-        self._constant: dict[int, Any] = {}
+        self._state_after_blind: dict[int, Any] = {}
+        """For each blind operation, the state that it leads to from every state."""
 
     def run(self) -> Iterator[None]:
         """Runs the search as a generator, which yields from time to time and ends when there is a verdict."""
         timeline, stepper = self.timeline, self.stepper
-        if not timeline.stages:
+        if not timeline.stages:  # no operation has returned, so the empty order is a linearization
             self.verdict = CheckResult.OK
             return
         self._prepare()
-        order, bits = timeline.order, timeline.bit
+        returning_at, bit_of = timeline.order, timeline.bit
         state = self.merged(0, stepper.initial)
-        self._opened.arrive(0)
-        reached: _Reached | None = (0, 0, self._credit_new(0, state, 0), state, None)
+        self._open_operations.arrive(0)
+        stage = used = 0
+        credited = self._credit_arrivals(stage, state, credited=0)
+        reached: _Reached | None = (stage, used, credited, state, None)
         stack: list[_Branching] = []
         memo = Memo()
         while reached is not None:
             stage, used, credited, state, path = self._let_operations_return(reached)
-            if stage == timeline.stages:
+            if stage == timeline.stages:  # every operation has returned
                 self._succeed(path)
                 return
             if stage > self.deepest:
@@ -160,32 +166,35 @@ class StageSearch:
 
             # With an empty stack the search never comes back to an earlier configuration, so its states can go.
             if not stack and (memo.forget() or stepper.boxed):
-                stepper.forget([state, stepper.initial, *self._constant.values()])
-            if not stack or memo.admits(stage, state, used, credited):
+                stepper.forget([state, stepper.initial, *self._state_after_blind.values()])
+            if not stack or memo.admits(stage, state, used, credited):  # skip 1
                 candidates = self._candidates(stage, used, credited, state)
-                if credited & bits[order[stage]]:  # the operation may return on its credit, but a step could use it
+                if credited & bit_of[returning_at[stage]]:  # it may return on its credit, but a step could use it
                     candidates.append(_JUST_RETURN)
                 if candidates:
                     stack.append((stage, used, credited, state, path, candidates))
             reached = self._take_next_step(stack, stage)
         self.verdict = CheckResult.ILLEGAL
-        self.stuck = order[self.deepest]
+        self.stuck = returning_at[self.deepest]
 
     def _prepare(self) -> None:
         """Computes what the search needs to know about the operations."""
         timeline, stepper = self.timeline, self.stepper
-        traits = self.traits if self._trusted else [_without_states(trait) for trait in self.traits]
+        traits = self.traits if self._uses_states_of_traits else [_without_states(trait) for trait in self.traits]
         for index, trait in enumerate(traits):
             if trait.blind and not trait.observer:
-                self._constant[index] = self.merged(timeline.call_stage[index], stepper.apply(stepper.initial, index))
-        self._opened = OpenOperations(timeline, traits, identical(stepper, traits, self._constant))
-        choosy = (
+                next_state = stepper.apply(stepper.initial, index)  # any state would give the same result
+                self._state_after_blind[index] = self.merged(timeline.call_stage[index], next_state)
+        self._open_operations = OpenOperations(timeline, traits, identical(stepper, traits, self._state_after_blind))
+        choosy_operations = (
             index
             for index, trait in enumerate(traits)
             if not (trait.total or trait.blind) and trait.only_in is ANY_STATE
         )
-        self._last_choosy = max(map(timeline.rank.__getitem__, choosy), default=-1)
+        self._last_choosy_stage = max(map(timeline.rank.__getitem__, choosy_operations), default=-1)
         """The stage at which the last choosy operation returns."""
+
+    # -------------------------------------------------------------- from stage to stage
 
     def _let_operations_return(self, reached: _Reached) -> _Reached:
         """Moves on to the first stage whose operation needs a decision, or beyond the last stage."""
@@ -195,21 +204,24 @@ class StageSearch:
             index = timeline.order[stage]
             bit = timeline.bit[index]
             if used & bit:
-                used ^= bit
-            elif credited & bit and (self._opened.kind[index] <= LOOKING or self._is_useless(stage, index)):
+                used ^= bit  # the mark is cleared, because a later operation gets the same bit
+            elif credited & bit and (self._open_operations.kind[index] <= LOOKING or self._is_useless(stage, index)):
+                # No step needs it. The kinds up to LOOKING are the observers, which are never used.
                 credited ^= bit
-            else:
+            else:  # it has no mark yet, or it has credit and a step with it may still help
                 break
             stage += 1
             if stage < timeline.stages:
-                credited, state = self._enter(stage, used, credited, state)
+                credited, state = self._enter_stage(stage, used, credited, state)
         return stage, used, credited, state, path
 
     def _is_useless(self, stage: int, index: int) -> bool:
-        """Whether nothing is gained by using the credited operation that returns at `stage` (skip 4 above)."""
-        if self._opened.kind[index] != BLIND or self.foresight is None:
+        """Whether nothing is gained by using the credited operation that returns at `stage` (skip 4)."""
+        if self._open_operations.kind[index] != BLIND or self.foresight is None:
             return False
-        return self._last_choosy <= stage and not self.foresight.matters(stage + 1, self._constant[index])
+        if self._last_choosy_stage > stage:  # the choosy operation may be impossible in the current state
+            return False
+        return not self.foresight.matters(stage + 1, self._state_after_blind[index])
 
     def _take_next_step(self, stack: list[_Branching], stage: int) -> _Reached | None:
         """Takes the newest step on `stack` that is possible, going back from `stage` if necessary.
@@ -217,176 +229,194 @@ class StageSearch:
         Returns None if no step is left.
         """
         while stack:
-            there, used, credited, state, path, candidates = stack[-1]
+            branching_stage, used, credited, state, path, candidates = stack[-1]
             index = candidates.pop()
             if not candidates:
                 stack.pop()
-            if there < stage:
-                self._opened.retreat(stage, there)
-                stage = there
+            if branching_stage < stage:  # backtracking reopens the operations that have returned since
+                self._open_operations.retreat(stage, branching_stage)
+                stage = branching_stage
             if index == _JUST_RETURN:
                 credited ^= self.timeline.bit[self.timeline.order[stage]]
                 stage += 1
                 if stage < self.timeline.stages:
-                    credited, state = self._enter(stage, used, credited, state)
+                    credited, state = self._enter_stage(stage, used, credited, state)
                 return stage, used, credited, state, path
-            after = self._step(stage, used, credited, state, index)
-            if after is not None:
-                used, credited, state = after
+            next_configuration = self._step(stage, used, credited, state, index)
+            if next_configuration is not None:
+                used, credited, state = next_configuration
                 return stage, used, credited, state, (path, stage, index)
         return None
 
-    def _enter(self, stage: int, used: int, credited: int, state: Any) -> tuple[int, Any]:
+    def _enter_stage(self, stage: int, used: int, credited: int, state: Any) -> tuple[int, Any]:
         """Moves on to `stage` and returns the new (credited, state). The state is merged if it no longer matters."""
         foresight = self.foresight
-        self._opened.advance(stage - 1)
+        self._open_operations.advance(stage - 1)
         if foresight is not None and state is not foresight.nowhere and not foresight.matters(stage, state):
             state = foresight.nowhere
             credited = self._credit_open(stage, state, used, credited)
-        return self._credit_new(stage, state, credited) if self.timeline.arrivals[stage] else credited, state
+        if self.timeline.arrivals[stage]:
+            credited = self._credit_arrivals(stage, state, credited)
+        return credited, state
+
+    # -------------------------------------------------------------- steps within a stage
 
     def _candidates(self, stage: int, used: int, credited: int, state: Any) -> list[int]:
         """Returns the operations that may take the next step, sorted by return, latest first. The caller pops them."""
-        opened, rank = self._opened, self.timeline.rank
-        operation_in = opened.operation_in
+        open_operations, return_stage = self._open_operations, self.timeline.rank
+        operation_in = open_operations.operation_in
         aspect = state if self._aspect is None else self._aspect(state)
         candidates: list[int] = []
-        for groups in (opened.effective.get(aspect), opened.effective.get(ANY_STATE)):
-            if groups is None:
+        # Some operations can change only states with this aspect, and others may change any state.
+        for mask_by_group in (open_operations.effective.get(aspect), open_operations.effective.get(ANY_STATE)):
+            if mask_by_group is None:
                 continue
-            for mask in groups.values():
-                mask &= ~used
-                if not mask & (mask - 1):
-                    if mask:
-                        candidates.append(operation_in[mask.bit_length() - 1])
+            for group_mask in mask_by_group.values():  # the operations of a group are identical (skip 2)
+                unused_mask = group_mask & ~used
+                if not unused_mask & (unused_mask - 1):  # at most one bit is set, so there is nothing to choose
+                    if unused_mask:
+                        candidates.append(operation_in[unused_mask.bit_length() - 1])
                     continue
-                first = self._first(mask & ~credited)
-                if first >= 0:
-                    candidates.append(first)
-                other = self._first(mask & credited)
-                if other >= 0 and (first < 0 or rank[other] < rank[first]):
-                    candidates.append(other)
-        candidates.sort(key=rank.__getitem__, reverse=True)
+                first_unmarked = self._first_to_return(unused_mask & ~credited)
+                if first_unmarked >= 0:
+                    candidates.append(first_unmarked)
+                # An operation with credit is tried too, unless one without credit returns before it.
+                first_credited = self._first_to_return(unused_mask & credited)
+                if first_credited >= 0 and (
+                    first_unmarked < 0 or return_stage[first_credited] < return_stage[first_unmarked]
+                ):
+                    candidates.append(first_credited)
+        candidates.sort(key=return_stage.__getitem__, reverse=True)
         return candidates
+
+    def _first_to_return(self, mask: int) -> int:
+        """Returns the operation in `mask` with the earliest return, or -1 if the mask is empty."""
+        return_stage, operation_in = self.timeline.rank, self._open_operations.operation_in
+        first_index = -1
+        while mask:
+            lowest_bit = mask & -mask
+            mask ^= lowest_bit
+            index = operation_in[lowest_bit.bit_length() - 1]
+            if first_index < 0 or return_stage[index] < return_stage[first_index]:
+                first_index = index
+        return first_index
 
     def _step(self, stage: int, used: int, credited: int, state: Any, index: int) -> _Configuration | None:
         """Returns the configuration after operation `index`, or None if that step is impossible or can be skipped."""
-        opened, foresight = self._opened, self.foresight
+        open_operations, foresight = self._open_operations, self.foresight
         bit = self.timeline.bit[index]
         used |= bit
-        if opened.kind[index] == BLIND:
-            after = self.merged(stage, self._constant[index])
-            if index != self.timeline.order[stage]:
-                if after == state:
-                    if not opened.total & ~(used | credited):
+        if open_operations.kind[index] == BLIND:
+            next_state = self.merged(stage, self._state_after_blind[index])
+            if index != self.timeline.order[stage]:  # it need not return yet, so the step must gain something (skip 3)
+                if next_state == state:
+                    # The only possible gain is credit for a total operation that has no mark yet.
+                    if not open_operations.total & ~(used | credited):
                         return None
-                elif not self._gains(after, used, credited):
+                elif not self._is_worth_reaching(next_state, used, credited):
                     return None
-            credited = (credited | opened.total) & ~used
+            # Each open total operation may have come just before this step, which hides its effect.
+            credited = (credited | open_operations.total) & ~used
         else:
-            after = self.stepper.apply(state, index)
-            if after is IMPOSSIBLE:
+            next_state = self.stepper.apply(state, index)
+            if next_state is IMPOSSIBLE:
                 return None
-            after = self.merged(stage, after)
-            if after == state and credited & bit:
+            next_state = self.merged(stage, next_state)
+            if next_state == state and credited & bit:  # the step would only trade credit for a worse mark (skip 1)
                 return None
             credited &= ~bit
-        if self._look_ahead and foresight is not None and foresight.hopeless(stage, state, after, used):
+        if self._look_ahead and foresight is not None and foresight.hopeless(stage, state, next_state, used):  # skip 5
             return None
-        if after != state:
-            credited = self._credit_open(stage, after, used, credited)
-        return used, credited, after
+        if next_state != state:
+            credited = self._credit_open(stage, next_state, used, credited)
+        return used, credited, next_state
 
-    def _first(self, mask: int) -> int:
-        """Returns the operation in `mask` with the earliest return, or -1 if the mask is empty."""
-        rank, operation_in = self.timeline.rank, self._opened.operation_in
-        best = -1
-        while mask:
-            low = mask & -mask
-            mask ^= low
-            index = operation_in[low.bit_length() - 1]
-            if best < 0 or rank[index] < rank[best]:
-                best = index
-        return best
+    def _is_worth_reaching(self, state: Any, used: int, credited: int) -> bool:
+        """Whether some open operation could get credit in `state`, or could change it."""
+        open_operations = self._open_operations
+        if open_operations.waiting.get(state, 0) & ~credited:  # an observer needs exactly this state
+            return True
+        if open_operations.all_idle & ~(used | credited):  # such an operation gets credit wherever it changes nothing
+            return True
+        if open_operations.restless & ~used:  # such an operation changes every state in which it is possible
+            return True
+        aspect = state if self._aspect is None else self._aspect(state)
+        mask_by_group = open_operations.effective.get(aspect)
+        if mask_by_group is not None and any(group_mask & ~used for group_mask in mask_by_group.values()):
+            return True  # an unused operation can change states with this aspect
+        # For the remaining operations, the traits give no answer. A blind one gains nothing from any state.
+        untried_mask = open_operations.probing & ~(used | open_operations.blind)
+        while untried_mask:
+            lowest_bit = untried_mask & -untried_mask
+            untried_mask ^= lowest_bit
+            index = open_operations.operation_in[lowest_bit.bit_length() - 1]
+            if open_operations.kind[index] != LOOKING:  # it is no observer, so it may change the state
+                return True
+            if not credited & lowest_bit and self.stepper.apply(state, index) is not IMPOSSIBLE:
+                return True  # the observer would get credit
+        return False
 
     def merged(self, stage: int, state: Any) -> Any:
         """Returns `state`, or the placeholder `Foresight.nowhere` if the state no longer matters at `stage`."""
         foresight = self.foresight
         return state if foresight is None or foresight.matters(stage, state) else foresight.nowhere
 
+    # -------------------------------------------------------------- credit
+
     def _credit_open(self, stage: int, state: Any, used: int, credited: int) -> int:
         """Returns `credited` with more bits set: those of the open operations that would not change the new `state`."""
-        opened = self._opened
-        if opened.waiting:
-            credited |= opened.waiting.get(state, 0)
-        if opened.all_idle:
+        open_operations = self._open_operations
+        if open_operations.waiting:  # observers that are possible in only one state get credit if it is this one
+            credited |= open_operations.waiting.get(state, 0)
+        if open_operations.all_idle:  # total operations with `changes_in` get credit if they can change only others
             aspect = state if self._aspect is None else self._aspect(state)
-            credited |= opened.all_idle & ~opened.idle.get(aspect, 0) & ~used
-        mask = opened.probing & ~(used | credited)
-        if opened.restless and self.foresight is not None and state is self.foresight.nowhere:
-            mask |= opened.restless & ~(used | credited)
-        while mask:
-            low = mask & -mask
-            mask ^= low
-            if self._has_no_effect(stage, state, opened.operation_in[low.bit_length() - 1], low):
-                credited |= low
+            credited |= open_operations.all_idle & ~open_operations.idle.get(aspect, 0) & ~used
+        # For the remaining operations, only the model's step can tell.
+        untried_mask = open_operations.probing & ~(used | credited)
+        if open_operations.restless and self.foresight is not None and state is self.foresight.nowhere:
+            # A restless operation changes every state, but its result may be merged into `nowhere` again.
+            untried_mask |= open_operations.restless & ~(used | credited)
+        while untried_mask:
+            lowest_bit = untried_mask & -untried_mask
+            untried_mask ^= lowest_bit
+            if self._has_no_effect(stage, state, open_operations.operation_in[lowest_bit.bit_length() - 1], lowest_bit):
+                credited |= lowest_bit
         return credited
 
-    def _credit_new(self, stage: int, state: Any, credited: int) -> int:
-        """Returns `credited` with more bits set, for operations that are first open at `stage`.
-
-        Such an operation gets credit if it would not change `state`, or if it never returns.
-        """
-        timeline, opened = self.timeline, self._opened
+    def _credit_arrivals(self, stage: int, state: Any, credited: int) -> int:
+        """Like `_credit_open`, but only for the operations that are first open at `stage`."""
+        timeline, open_operations = self.timeline, self._open_operations
         for index in timeline.arrivals[stage]:
             bit = timeline.bit[index]
-            kind = opened.kind[index]
-            if timeline.operations[index].return_time is None:
+            kind = open_operations.kind[index]
+            if timeline.operations[index].return_time is None:  # it may not have taken effect at all
                 credited |= bit
-            elif kind == WAITING:
-                credited |= opened.waiting.get(state, 0) & bit
+            elif kind == WAITING:  # it gets credit if this is the only state in which it is possible
+                credited |= open_operations.waiting.get(state, 0) & bit
             elif kind == CHANGING:
-                if opened.all_idle & bit:
+                if open_operations.all_idle & bit:  # it is total, so it gets credit in a state that it cannot change
                     aspect = state if self._aspect is None else self._aspect(state)
-                    credited |= bit & ~opened.idle.get(aspect, 0)
-            elif opened.restless & bit and (self.foresight is None or state is not self.foresight.nowhere):
-                pass
+                    credited |= bit & ~open_operations.idle.get(aspect, 0)
+            elif open_operations.restless & bit and (self.foresight is None or state is not self.foresight.nowhere):
+                continue  # it would surely change the state, so the model need not be asked
             elif self._has_no_effect(stage, state, index, bit):
                 credited |= bit
         return credited
 
     def _has_no_effect(self, stage: int, state: Any, index: int, bit: int) -> bool:
-        if self._opened.kind[index] == BLIND:
-            after = self._constant[index]
+        """Whether operation `index`, whose slot is `bit`, could take effect in `state` without being noticed."""
+        if self._open_operations.kind[index] == BLIND:
+            next_state = self._state_after_blind[index]
         else:
-            after = self.stepper.apply(state, index)
-            if after is IMPOSSIBLE:
+            next_state = self.stepper.apply(state, index)
+            if next_state is IMPOSSIBLE:
                 return False
-        return bool(after == state) or (
-            self._opened.total & bit != 0 and self.foresight is not None and self.merged(stage, after) == state
-        )
-
-    def _gains(self, state: Any, used: int, credited: int) -> bool:
-        """Whether `state` is worth reaching: some open operation could get credit in it, or could change it."""
-        opened = self._opened
-        if opened.waiting.get(state, 0) & ~credited:
+        if next_state == state:
             return True
-        if opened.all_idle & ~(used | credited) or opened.restless & ~used:
-            return True
-        aspect = state if self._aspect is None else self._aspect(state)
-        groups = opened.effective.get(aspect)
-        if groups is not None and any(mask & ~used for mask in groups.values()):
-            return True
-        mask = opened.probing & ~(used | opened.blind)
-        while mask:
-            low = mask & -mask
-            mask ^= low
-            index = opened.operation_in[low.bit_length() - 1]
-            if opened.kind[index] != LOOKING:
-                return True
-            if not credited & low and self.stepper.apply(state, index) is not IMPOSSIBLE:
-                return True
-        return False
+        if not self._open_operations.total & bit or self.foresight is None:
+            return False
+        # A total operation may also lead from one state that does not matter to another.
+        return bool(self.merged(stage, next_state) == state)
 
     # -------------------------------------------------------------- results
 
@@ -409,44 +439,42 @@ def _without_states(traits: Traits) -> Traits:
     return Traits(observer=traits.observer, total=traits.total, blind=traits.blind, restless=traits.restless)
 
 
-def identical(stepper: Stepper, traits: list[Traits], constant: dict[int, Any]) -> list[int]:
+def identical(stepper: Stepper, traits: list[Traits], state_after_blind: dict[int, Any]) -> list[int]:
     """Returns a group number for each operation. Operations with the same number differ only in their times.
 
     Observers are the exception. They never take a step, so all of them get 0.
     """
-    numbers: dict[Any, int] = {}
-    found = []
+    group_by_key: dict[Any, int] = {}  # a new key gets the next free number
+    groups = []
     for index, operation in enumerate(stepper.operations):
         if traits[index].observer:
-            found.append(0)
-        elif index in constant:
-            found.append(numbers.setdefault(constant[index], len(numbers)))
+            groups.append(0)
+        elif index in state_after_blind:  # blind operations differ only in the states that they lead to
+            groups.append(group_by_key.setdefault(state_after_blind[index], len(group_by_key)))
         else:
             try:
-                found.append(numbers.setdefault((operation.input, operation.output), len(numbers)))
+                groups.append(group_by_key.setdefault((operation.input, operation.output), len(group_by_key)))
             except TypeError:  # not hashable, so it counts as different from all others
-                found.append(numbers.setdefault(_Alone(), len(numbers)))
+                groups.append(group_by_key.setdefault(object(), len(group_by_key)))
     # Equal values can differ in their types. Finding these is slow, so it is done only where there are equal values.
-    sizes = Counter(found)
+    size_by_group = Counter(groups)
     for index, operation in enumerate(stepper.operations):
-        if sizes[found[index]] > 1 and not traits[index].observer and index not in constant:
-            typed = found[index], _types_in(operation.input), _types_in(operation.output)
-            found[index] = numbers.setdefault(typed, len(numbers))
-    return found
+        if size_by_group[groups[index]] > 1 and not traits[index].observer and index not in state_after_blind:
+            key_with_types = groups[index], _types_in(operation.input), _types_in(operation.output)
+            groups[index] = group_by_key.setdefault(key_with_types, len(group_by_key))
+    return groups
 
 
 def _types_in(value: Any) -> Any:
     """Returns the types of `value` and its parts. `1`, `1.0` and `True` are equal, but a model may tell them apart."""
-    kind: type = type(value)
-    parts = value if isinstance(value, tuple) else [getattr(value, name) for name in _compared_fields(kind)]
-    kinds = tuple(map(type, parts))
-    return kind, kinds if _WITHOUT_PARTS.issuperset(kinds) else tuple(map(_types_in, parts))
+    value_type: type = type(value)
+    parts = value if isinstance(value, tuple) else [getattr(value, name) for name in _compared_fields(value_type)]
+    part_types = tuple(map(type, parts))
+    if _TYPES_WITHOUT_PARTS.issuperset(part_types):
+        return value_type, part_types
+    return value_type, tuple(map(_types_in, parts))
 
 
 @functools.lru_cache(maxsize=64)  # `fields` takes longer than a step of most models
 def _compared_fields(kind: type) -> list[str]:
     return [field.name for field in fields(kind) if field.compare] if is_dataclass(kind) else []
-
-
-class _Alone:
-    """Each instance is equal only to itself."""
