@@ -18,11 +18,12 @@ model without traits, the searches of `unknown_outcomes` take turns with the gen
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator
+from typing import NamedTuple
 
 from tester.porcupine.errors import ModelError
 from tester.porcupine.explain import explain_stuck, where
 from tester.porcupine.linearization_info import is_in_time
-from tester.porcupine.model import CheckResult, Decision, Model, Operation
+from tester.porcupine.model import CheckResult, Decision, Finding, Model, Operation
 from tester.porcupine.model_steps import Stepper, replay
 from tester.porcupine.stage_search import StageSearch, traits_of
 from tester.porcupine.unknown_outcomes import Dive, StateGraph, Sweep
@@ -60,6 +61,20 @@ _MOST_PENDING, _PATIENCE = 40, 50_000
 `_PATIENCE` configurations without progress."""
 
 
+class Evidence(NamedTuple):
+    """What is known about the verdict on a partition. Operations are given by their index.
+
+    Attributes:
+        orders: the partial linearizations, the longest first.
+        culprit: the operation that fits into no order; None unless the partition is illegal.
+        explanation: why the culprit does not fit.
+    """
+
+    orders: list[list[int]]
+    culprit: int | None = None
+    explanation: str | None = None
+
+
 class PartitionCheck:
     """The check of one partition. It runs in slices, so that several partitions can take turns."""
 
@@ -68,16 +83,19 @@ class PartitionCheck:
         self.operations = operations
         self.verdict = CheckResult.UNKNOWN
         self.decision: Decision | None = None
+        """The result of the model's own `decide`, if that has given a verdict."""
         self.search: StageSearch | None = None
+        """The general search, once it has started."""
         self._textbook: TextbookSearch | None = None
+        """The textbook search, for as long as it may get more turns."""
         self._has_begun = False
-        self._boxed = False
-        self._pending = 0
+        self._boxes_states = False
+        self._pending_count = 0
         """How many operations never returned. They are counted when the general search starts."""
         self._limits_pending = True
         """Whether the search considers only the latest operations that never returned."""
-        self._order: list[int] | None = None
-        self._run: Iterator[None] | None = None
+        self._linearization: list[int] | None = None
+        self._general_run: Iterator[None] | None = None
         self._rivals: list[Dive | Sweep] = []
         """The searches that take turns with the general one."""
 
@@ -93,21 +111,24 @@ class PartitionCheck:
 
     def advance(self, *, long_turns: bool = True) -> None:
         """Gives the searches their next turns. Without `long_turns`, the textbook search gets only a short one."""
-        self._retry_boxed(lambda: self._slice(long_turns))
+        self._retry_boxed(lambda: self._take_turns(long_turns))
 
     def _retry_boxed(self, work: Callable[[], None]) -> None:
         """Calls `work`. If states turn out to be unhashable, retries with boxed states (see `model_steps`)."""
         try:
             work()
         except TypeError:
-            if self._boxed or self.model.equal is not None or self.model.hash is not None:
-                raise
-            self._boxed = True
-            self._rivals, self._textbook, self._run = [], None, None  # their states are not boxed
+            if self._boxes_states or self.model.equal is not None or self.model.hash is not None:
+                raise  # the states are boxed already, so the error has another cause
+            self._boxes_states = True
+            # The searches so far hold states that are not boxed.
+            self._rivals = []
+            self._textbook = None
+            self._general_run = None
             work()
 
     def _stepper(self) -> Stepper:
-        return Stepper(self.model, self.operations, boxed=self._boxed)
+        return Stepper(self.model, self.operations, boxed=self._boxes_states)
 
     def _try_textbook(self) -> None:
         """Runs the textbook search for as long as it finds the partition easy."""
@@ -121,21 +142,22 @@ class PartitionCheck:
         # Without traits, `unknown_outcomes` may come next, whose evidence is only one order. So a small partition
         # gets the steps for all its stages, however early the search is stuck.
         least_stages = len(self.operations) if is_small and self.model.traits is None else 0
-        reserve = _EASY_STEPS + len(self.operations) // 5
+        reserve_steps = _EASY_STEPS + len(self.operations) // 5
         while textbook.verdict is CheckResult.UNKNOWN:
-            allowed = _EASY_FACTOR * max(textbook.deepest, least_stages) + reserve - textbook.steps
-            if allowed <= 0:
+            steps_left = _EASY_FACTOR * max(textbook.deepest, least_stages) + reserve_steps - textbook.steps
+            if steps_left <= 0:  # the partition is not easy
                 break
-            textbook.advance(min(allowed, _LONG_TURN))
+            textbook.advance(min(steps_left, _LONG_TURN))
         self._textbook = textbook if can_hash else None
         self._take_verdict(textbook)
 
     def _textbook_turn(self, textbook: TextbookSearch, long_turns: bool) -> None:
-        is_long = long_turns and self.model.foresight is None and self._pending <= _FEW_PENDING
+        is_long = long_turns and self.model.foresight is None and self._pending_count <= _FEW_PENDING
         earlier_repeats = textbook.repeats
-        for _ in range(_LONG_TURN // _SHORT_TURN if is_long else 1):
+        short_turns = _LONG_TURN // _SHORT_TURN if is_long else 1
+        for _ in range(short_turns):
             textbook.advance(_SHORT_TURN)
-            if textbook.repeats - earlier_repeats >= _MOST_REPEATS:
+            if textbook.repeats - earlier_repeats >= _MOST_REPEATS:  # the general search would skip these orders
                 break
         self._take_verdict(textbook)
 
@@ -144,73 +166,78 @@ class PartitionCheck:
             self._accept(textbook.stepper, textbook.order())
         self.verdict = textbook.verdict
 
-    def _start(self) -> None:
+    def _start_general_search(self) -> None:
+        """Starts the general search from the first stage. Rivals that have started earlier keep their progress."""
         stepper = self._stepper()
-        pending = self._pending = sum(operation.return_time is None for operation in self.operations)
-        if pending and self.model.traits is None and not self._rivals:
+        self._pending_count = sum(operation.return_time is None for operation in self.operations)
+        if self._pending_count and self.model.traits is None and not self._rivals:
             graph = StateGraph(self._stepper())
             self._rivals = [Dive(graph), Sweep(graph)]
-        self._limits_pending &= pending > 2 * _MOST_PENDING
-        most = _MOST_PENDING if self._limits_pending else None
-        self.search = StageSearch(self.model, stepper, traits_of(stepper), most_pending=most)
-        self._run = self.search.run()
+        if self._pending_count <= 2 * _MOST_PENDING:  # so few need no first search with a limit
+            self._limits_pending = False
+        most_pending = _MOST_PENDING if self._limits_pending else None
+        self.search = StageSearch(self.model, stepper, traits_of(stepper), most_pending=most_pending)
+        self._general_run = self.search.run()
 
-    def _slice(self, long_turns: bool) -> None:
-        if self._run is None:
-            self._start()
+    def _take_turns(self, long_turns: bool) -> None:
+        """Runs the rivals, the general search and the textbook search. Each runs only if those before it are stuck."""
+        if self._general_run is None:
+            self._start_general_search()
         for rival in self._rivals:
-            reached = rival.deepest
+            deepest_before = rival.deepest
             rival.advance()
             if rival.verdict is CheckResult.OK:
                 self._accept(rival.graph.stepper, rival.order())
             self.verdict = rival.verdict
-            if rival.verdict is not CheckResult.UNKNOWN or rival.deepest is not reached:
-                return  # the next search gets a turn only while this one is stuck
+            has_progressed = rival.deepest is not deepest_before
+            if rival.verdict is not CheckResult.UNKNOWN or has_progressed:
+                return
         search, textbook = self.search, self._textbook
         assert search is not None
         self._general_turn(search)
         if self.verdict is CheckResult.UNKNOWN and textbook is not None:
-            stuck_for = search.configurations - search.last_progress
-            if stuck_for >= max(_STUCK, _STUCK_PER_STAGE * (search.deepest - textbook.deepest)):
+            stages_behind = search.deepest - textbook.deepest
+            if _configurations_without_progress(search) >= max(_STUCK, _STUCK_PER_STAGE * stages_behind):
                 self._textbook_turn(textbook, long_turns)
 
     def _general_turn(self, search: StageSearch) -> None:
-        assert self._run is not None
-        next(self._run, None)
-        is_stuck = search.verdict is CheckResult.ILLEGAL or search.configurations - search.last_progress > _PATIENCE
+        assert self._general_run is not None
+        next(self._general_run, None)
+        is_stuck = search.verdict is CheckResult.ILLEGAL or _configurations_without_progress(search) > _PATIENCE
         if search.verdict is CheckResult.OK:
             self._accept(search.stepper, search.order())
         elif self._limits_pending and is_stuck:
+            # The limit may have excluded the only linearization, so the full search has to decide.
             self._limits_pending = False
-            self._start()
+            self._start_general_search()
             return
         self.verdict = search.verdict
 
     def _accept(self, stepper: Stepper, order: list[int]) -> None:
         """Stores `order` as the linearization, after replaying it on the model. Raises `ModelError` if that fails."""
-        wrong = replay(stepper, order)
-        if wrong is not None or not is_in_time(self.operations, order):
-            where = "" if wrong is None else f" at {stepper.describe(wrong)}"
+        rejected_index = replay(stepper, order)
+        if rejected_index is not None or not is_in_time(self.operations, order):
+            at_operation = "" if rejected_index is None else f" at {stepper.describe(rejected_index)}"
             raise ModelError(
-                f"the model allowed a linearization step by step, but rejects it when it is repeated{where}; "
+                f"the model allowed a linearization step by step, but rejects it when it is repeated{at_operation}; "
                 "its step must be a function of state and operation, and its traits must hold in every state"
             )
-        self._order = order
+        self._linearization = order
         self._textbook = None  # frees its memory while other partitions are searched
 
     # -------------------------------------------------------------- evidence for the verdict
 
     def linearization(self) -> list[int]:
         """Returns the linearization of a legal partition. If none is known yet, it searches for one."""
-        if self._order is None:
-            finding = None if self.decision is None else self.decision.finding()
-            if finding is None:
-                while self.verdict is CheckResult.UNKNOWN or self._order is None:
+        if self._linearization is None:
+            finding = self._finding()
+            if finding is None:  # `decide` has given the verdict without an order
+                while self.verdict is CheckResult.UNKNOWN or self._linearization is None:
                     self.advance()
             else:
                 self._accept(self._stepper(), finding.order)
-        assert self._order is not None
-        return self._order
+        assert self._linearization is not None
+        return self._linearization
 
     def look_on(self, budget: int) -> None:
         """Starts or continues the check, until there is a verdict or `budget` configurations have been explored."""
@@ -222,73 +249,94 @@ class PartitionCheck:
             if self.search.configurations >= budget or any(rival.graph.steps >= budget for rival in self._rivals):
                 break
 
-    def prefixes(self, budget: int) -> tuple[list[list[int]], int | None, str | None]:
-        """Returns (partial linearizations, culprit, explanation) for an illegal or undecided partition."""
-        found = Prefixes(len(self.operations))
-        finding = None if self.decision is None else self.decision.finding()
-        if finding is not None and finding.order:
-            found.offer(finding.order)
-            return found.distinct(), finding.culprit, finding.explanation
+    def prefixes(self, budget: int) -> Evidence:
+        """Searches for the evidence of an illegal or undecided partition, in about `budget` configurations."""
+        prefixes = Prefixes(len(self.operations))
+        finding = self._finding()
+        if finding is not None and finding.order:  # `decide` has all the evidence
+            prefixes.offer(finding.order)
+            return Evidence(prefixes.distinct(), finding.culprit, finding.explanation)
         stepper = self._stepper()
         for rival in self._rivals:
-            if rival.verdict is CheckResult.ILLEGAL:
-                order, culprit = rival.order(), rival.graph.timeline.order[rival.deepest.stage]
-                found.offer(order)
-                return found.distinct(), culprit, explain_stuck(stepper, culprit, order)
+            if rival.verdict is CheckResult.ILLEGAL:  # the rival has given the verdict, and knows where it was stuck
+                order = rival.order()
+                prefixes.offer(order)
+                rivals_culprit = rival.graph.timeline.order[rival.deepest.stage]
+                return Evidence(prefixes.distinct(), rivals_culprit, explain_stuck(stepper, rivals_culprit, order))
         textbook = self._textbook
         if budget and len(self.operations) <= _PREFIX_OPERATIONS:
-            self._retry_boxed(lambda: self._offer_prefixes(found))
-        search = self._retrace(budget)
-        order, stuck = search.order(), search.stuck
-        found.offer(order)
-        if stuck is None and textbook is not None and textbook.deepest >= search.deepest:
+            self._retry_boxed(lambda: self._offer_prefixes(prefixes))
+        search = self._search_for_evidence(budget)
+        order, culprit = search.order(), search.stuck
+        prefixes.offer(order)
+        if culprit is None and textbook is not None and textbook.deepest >= search.deepest:
             # The general search has not ended, and the textbook search has come at least as far.
-            order, stuck = textbook.order(), textbook.stuck
-            found.offer(order)
-        if finding is not None:
-            return found.distinct(), finding.culprit, finding.explanation
-        if self.verdict is CheckResult.UNKNOWN:
-            return found.distinct(), None, None
-        if stuck is None:  # the budget ended the search before it was stuck
-            placed = frozenset(order)
-            left = [index for index in search.timeline.order if index not in placed]
-            stuck = left[0]
-        return found.distinct(), stuck, explain_stuck(stepper, stuck, order)
+            order, culprit = textbook.order(), textbook.stuck
+            prefixes.offer(order)
+        if finding is not None:  # `decide` has named the culprit, and lacked only the orders
+            return Evidence(prefixes.distinct(), finding.culprit, finding.explanation)
+        if self.verdict is CheckResult.UNKNOWN:  # the partition may be legal, so no operation is blamed
+            return Evidence(prefixes.distinct())
+        if culprit is None:  # the budget ended the search before it was stuck
+            placed_indices = frozenset(order)
+            unplaced_by_return = [index for index in search.timeline.order if index not in placed_indices]
+            culprit = unplaced_by_return[0]
+        return Evidence(prefixes.distinct(), culprit, explain_stuck(stepper, culprit, order))
 
-    def known_evidence(self) -> tuple[list[list[int]], int | None, str | None]:
+    def known_evidence(self) -> Evidence:
         """Like `prefixes`, but does not search. Call it when time has run out. It also accepts a legal partition."""
-        finding = None if self.decision is None else self.decision.finding()
+        finding = self._finding()
         if finding is not None:
-            return [finding.order] if finding.order else [], finding.culprit, finding.explanation
+            orders = [finding.order] if finding.order else []
+            return Evidence(orders, finding.culprit, finding.explanation)
         if self.verdict is not CheckResult.ILLEGAL:
-            return [], None, None
-        ends = {index: end for index, call in enumerate(self.operations) if (end := call.return_time) is not None}
-        last = max(ends, key=ends.__getitem__)
-        named = where(self.operations[last], self.model.describe_operation)
-        return (
-            [],
-            last,
-            "there is no order of the operations up to " + named + "; time ran out before the reason was found",
+            return Evidence(orders=[])
+        # All that is known is that the whole partition is illegal, so the operation that returned last is blamed.
+        return_time_by_index = {
+            index: operation.return_time
+            for index, operation in enumerate(self.operations)
+            if operation.return_time is not None
+        }
+        culprit = max(return_time_by_index, key=return_time_by_index.__getitem__)
+        culprit_text = where(self.operations[culprit], self.model.describe_operation)
+        explanation = (
+            "there is no order of the operations up to " + culprit_text + "; time ran out before the reason was found"
         )
+        return Evidence([], culprit, explanation)
 
-    def _offer_prefixes(self, found: Prefixes) -> None:
-        TextbookSearch(self._stepper(), prefixes=found).advance(_PREFIX_BUDGET)
+    def _finding(self) -> Finding | None:
+        """Computes the evidence of the model's own `decide`. Returns None if there is none."""
+        return None if self.decision is None else self.decision.finding()
 
-    def _retrace(self, budget: int) -> StageSearch:
-        """Searches again without lookahead, because such a search gets stuck exactly where the history goes wrong."""
-        search = self.search
-        if self.verdict is CheckResult.ILLEGAL or search is None:
-            self._retry_boxed(self._start_retrace)
-            retraced = self._retraced
-            for _ in self._retraces:
-                if retraced.configurations >= budget:
-                    break
-            if retraced.verdict is CheckResult.ILLEGAL or search is None or search.verdict is CheckResult.UNKNOWN:
-                return retraced
-        return search
+    def _offer_prefixes(self, prefixes: Prefixes) -> None:
+        TextbookSearch(self._stepper(), prefixes=prefixes).advance(_PREFIX_BUDGET)
+
+    def _search_for_evidence(self, budget: int) -> StageSearch:
+        """Returns the general search whose longest order serves as the evidence.
+
+        An illegal partition is *retraced*: it is searched again without lookahead, because such a search gets stuck
+        exactly where the history goes wrong.
+        """
+        first_search = self.search
+        if first_search is not None and self.verdict is not CheckResult.ILLEGAL:  # there is no wrong place to find
+            return first_search
+        self._retry_boxed(self._start_retrace)
+        for _ in self._retrace_run:
+            if self._retrace.configurations >= budget:
+                break
+        if self._retrace.verdict is CheckResult.ILLEGAL:
+            return self._retrace
+        # The budget has ended the retrace, so a first search that has come to its end knows more.
+        if first_search is not None and first_search.verdict is not CheckResult.UNKNOWN:
+            return first_search
+        return self._retrace
 
     def _start_retrace(self) -> None:
         stepper = self._stepper()
-        self._retraced = StageSearch(self.model, stepper, traits_of(stepper), look_ahead=False)
-        self._retraces = self._retraced.run()
-        next(self._retraces, None)
+        self._retrace = StageSearch(self.model, stepper, traits_of(stepper), look_ahead=False)
+        self._retrace_run = self._retrace.run()
+        next(self._retrace_run, None)  # unhashable states show here, where `_retry_boxed` can catch the error
+
+
+def _configurations_without_progress(search: StageSearch) -> int:
+    return search.configurations - search.last_progress
