@@ -96,32 +96,41 @@ class LogList:
     def __init__(self, survey: Survey, paint: _Paint, width: int | None) -> None:
         self._paint = paint
         self._width = width
-        self._time = _time_width(survey)
-        self._host = max(2, *map(len, survey.hosts), 0)
+        self._time_width = _time_width(survey)
+        self._host_width = max(2, *map(len, survey.hosts), 0)
         is_narrow = width is not None and width < _LEAST_WIDTH_WITH_TOPICS
-        self._label = 0 if is_narrow else min(survey.widest, _WIDEST_TOPIC)
+        self._topic_width = 0 if is_narrow else min(survey.widest, _WIDEST_TOPIC)
         """The width of the topics' column. If it is 0, there is no such column, and the topic precedes the text."""
 
     def header(self) -> str:
         if self._width is None:
             return ""
-        topic = f"{'topic':{self._label}}  " if self._label else ""
-        return self._paint(f"{'time':>{self._time}}  {'on':{self._host}}  {topic}text", 2)
+        topic = f"{'topic':{self._topic_width}}  " if self._topic_width else ""
+        return self._paint(f"{'time':>{self._time_width}}  {'on':{self._host_width}}  {topic}text", 2)
 
     def rows(self, line: LogLine) -> Iterator[str]:
-        host = self._paint.server(f"{line.host:{self._host}}", line.host)
-        start = f"{self._paint(_time(line.at, self._time), 2)}  {host}  "
-        indent = self._time + self._host + 4
-        text = line.text
-        if not self._label:
-            text = f"{line.prefix} {text}"
+        """Yields the rows that show `line`. There are several if its text has to be wrapped."""
+        time_cell = self._paint(_time(line.at, self._time_width), 2)
+        host_cell = self._paint.server(f"{line.host:{self._host_width}}", line.host)
+        margin = f"{time_cell}  {host_cell}  "
+        margin_width = self._time_width + 2 + self._host_width + 2
+        has_topic_column = self._topic_width > 0
+        if has_topic_column:
+            margin += f"{self._topic_cell(line)}  "
+            margin_width += self._topic_width + 2
+            text = line.text
         else:
-            label = line.label if self._width is None else _clipped(line.label, self._label)
-            start += self._paint.label(label, line) + " " * (max(self._label - cell_len(label), 0) + 2)
-            indent += self._label + 2
-        parts = [text] if self._width is None else _wrapped(text, self._width - indent)
-        for nth, part in enumerate(parts):
-            yield (" " * indent if nth else start) + self._paint.text(part, line, labelled=not (self._label or nth))
+            text = f"{line.prefix} {line.text}"
+        first_part, *later_parts = [text] if self._width is None else _wrapped(text, self._width - margin_width)
+        yield margin + self._paint.text(first_part, line, labelled=not has_topic_column)
+        for part in later_parts:
+            yield " " * margin_width + self._paint.text(part, line, labelled=False)
+
+    def _topic_cell(self, line: LogLine) -> str:
+        """Pads the topic of `line` to the width of its column. A longer topic is cut off only in a terminal."""
+        label = line.label if self._width is None else _clipped(line.label, self._topic_width)
+        padding = " " * max(self._topic_width - cell_len(label), 0)
+        return self._paint.label(label, line) + padding
 
 
 class LogColumns:
@@ -130,26 +139,33 @@ class LogColumns:
     def __init__(self, survey: Survey, paint: _Paint, hosts: Sequence[str], width: int) -> None:
         self._paint = paint
         self._hosts = hosts
-        self._time = _time_width(survey)
+        self._time_width = _time_width(survey)
         self._width = width
-        self.column = (width - self._time) // max(1, len(hosts)) - 3
+        self.column = (width - self._time_width) // max(1, len(hosts)) - 3
 
     def header(self) -> str:
         names = [_clipped(host_title(host), self.column) for host in self._hosts]
-        return self._row(self._paint(f"{'time':>{self._time}}", 2), map(self._paint.server, names, self._hosts))
+        return self._row(self._paint(f"{'time':>{self._time_width}}", 2), map(self._paint.server, names, self._hosts))
 
     def rows(self, line: LogLine) -> Iterator[str]:
-        time = self._paint(_time(line.at, self._time), 2)
-        text = line.text if line.kind == "print" else f"{line.prefix} {line.text}"
+        """Yields the rows that show `line`. There are several if its text has to be wrapped."""
+        time_cell = self._paint(_time(line.at, self._time_width), 2)
+        has_prefix = line.kind != "print"
+        text = f"{line.prefix} {line.text}" if has_prefix else line.text
         if not line.host:  # a line about the run as a whole goes across all columns
-            for nth, part in enumerate(_wrapped(text, self._width - self._time - 2)):
-                yield f"{' ' * self._time if nth else time}  {self._paint.text(part, line, labelled=not nth)}"
+            first_part, *later_parts = _wrapped(text, self._width - self._time_width - 2)
+            yield f"{time_cell}  {self._paint.text(first_part, line, labelled=True)}"
+            for part in later_parts:
+                yield f"{' ' * self._time_width}  {self._paint.text(part, line, labelled=False)}"
             return
-        for nth, part in enumerate(_wrapped(text, self.column)):
-            painted = self._paint.text(part, line, labelled=line.kind != "print" and not nth)
-            yield self._row(
-                " " * self._time if nth else time, (painted if host == line.host else "" for host in self._hosts)
-            )
+        first_part, *later_parts = _wrapped(text, self.column)
+        yield self._row_of_host(time_cell, line.host, self._paint.text(first_part, line, labelled=has_prefix))
+        for part in later_parts:
+            yield self._row_of_host(" " * self._time_width, line.host, self._paint.text(part, line, labelled=False))
+
+    def _row_of_host(self, time_cell: str, host: str, text: str) -> str:
+        """Returns a row that has `text` in the column of `host`, and nothing in the other columns."""
+        return self._row(time_cell, (text if column_host == host else "" for column_host in self._hosts))
 
     def _row(self, time: str, cells: Iterable[str]) -> str:
         bar = self._paint("│", 2)

@@ -174,12 +174,15 @@ class Dialogue:
 
     def install(self, step: Step) -> None:
         """Sends the server a snapshot. It covers only entries that one of the peers has committed as leader."""
-        self._leader(step)
-        whole = _recent(step.who, self._peers.leaderships)
-        if whole.commit and INSTALL in self._habits.requests:
-            log = whole.log[: whole.commit - _pick(step.how, 0, step.much) % whole.commit]
-            self._model.may_know(log)
-            self._send(Request(INSTALL, whole.term, whole.sender, log))
+        self._leader(step)  # holds an election among the peers if one is needed
+        leader_state = _recent(step.who, self._peers.leaderships)
+        if not leader_state.commit or INSTALL not in self._habits.requests:
+            return
+        # Half of the snapshots end at the leader's commit index. The others end anywhere from index 1 up to there.
+        entries_left_out = _pick(step.how, 0, step.much) % leader_state.commit
+        covered_log = leader_state.log[: leader_state.commit - entries_left_out]
+        self._model.may_know(covered_log)  # a snapshot tells the server that its entries are committed
+        self._send(Request(INSTALL, leader_state.term, leader_state.sender, covered_log))
 
     def repeat(self, step: Step) -> None:
         """Sends the server a duplicate of an earlier request."""
