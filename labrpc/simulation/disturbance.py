@@ -139,16 +139,17 @@ class Disturbance:
     def _swarm(self) -> None:
         self.mean_gap_steps = self._pick("swarm/stall-gap", (0, 1_000, 200, 80, 40, 20, 10))
         self.longest_stall_ns = self._pick("swarm/stall-length", (MS // 5, MS, 5 * MS, 20 * MS))
-        spared = self._pick("swarm/spared", (0, 0, 1, 2))
-        first: int = self._pick("swarm/first-spared", (0, 1, 2))
-        self.spared = frozenset(str((first + number) % 3) for number in range(spared))
+        spared_count = self._pick("swarm/spared", (0, 0, 1, 2))
+        first_spared_server: int = self._pick("swarm/first-spared", (0, 1, 2))
+        self.spared = frozenset(str((first_spared_server + offset) % 3) for offset in range(spared_count))
         shape = self._pick("swarm/shape", ("steady", "wide", "late", *SLOW[1:]))
         # Either the disks are slow or the network is. A put waits for each of them several times in a row.
-        saves, sync_saves = (
-            ((0, MS // 2, 5 * MS, 7 * MS), (0, MS)) if shape == "steady" else ((0, MS // 2), (0, MS // 5))
-        )
-        self.longest_async_save_ns = self._pick("swarm/async-save", saves)
-        self.longest_sync_save_ns = self._pick("swarm/sync-save", sync_saves)
+        if shape == "steady":
+            self.longest_async_save_ns = self._pick("swarm/async-save", (0, MS // 2, 5 * MS, 7 * MS))
+            self.longest_sync_save_ns = self._pick("swarm/sync-save", (0, MS))
+        else:
+            self.longest_async_save_ns = self._pick("swarm/async-save", (0, MS // 2))
+            self.longest_sync_save_ns = self._pick("swarm/sync-save", (0, MS // 5))
         self.climate = Climate(
             spread_ns=self._pick("swarm/spread", (MS, 3 * MS)) if shape == "wide" else 0,
             slow=shape if shape in SLOW else "",

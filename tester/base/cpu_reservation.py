@@ -17,11 +17,12 @@ __all__ = ["own_cpu", "take_cpu"]
 @functools.cache
 def own_cpu() -> int | None:
     """Reserves a CPU until this process ends, and returns its number. Returns None if none can be reserved."""
-    taken = take_cpu()
-    if taken is None:
+    cpu_and_reservation = take_cpu()
+    if cpu_and_reservation is None:
         return None
-    taken[1].detach()  # the descriptor stays open
-    return taken[0]
+    cpu, reservation = cpu_and_reservation
+    reservation.detach()  # the descriptor stays open
+    return cpu
 
 
 def take_cpu() -> tuple[int, socket.socket] | None:
@@ -30,13 +31,16 @@ def take_cpu() -> tuple[int, socket.socket] | None:
     Returns None on systems other than Linux.
     """
     cpus = sorted(os.sched_getaffinity(0)) if hasattr(os, "sched_getaffinity") else []
-    for number, cpu in enumerate(itertools.cycle(cpus)):
-        held = socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM)
+    # A reservation is a socket's name, which the kernel frees when its process ends. Each round tries one name for each
+    # CPU, so a CPU gets a second reservation only if every CPU has a first one.
+    for attempt, cpu in enumerate(itertools.cycle(cpus)):
+        round_number = attempt // len(cpus)
+        reservation = socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM)
         try:
-            held.bind(f"\0raftlab-cpu-{os.getuid()}-{cpu}-{number // len(cpus)}")
-            return cpu, held
+            reservation.bind(f"\0raftlab-cpu-{os.getuid()}-{cpu}-{round_number}")
+            return cpu, reservation
         except OSError as error:
-            held.close()
-            if error.errno != errno.EADDRINUSE:
+            reservation.close()
+            if error.errno != errno.EADDRINUSE:  # another name would fail too
                 break
     return None

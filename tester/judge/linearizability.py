@@ -104,18 +104,19 @@ class Refutation(NamedTuple):
         self, trace: RunTrace, more: str = "", *servers: str, rule: Rule = LINEARIZABLE, **facts: Any
     ) -> Verdict:
         """Builds the verdict for the run `trace`. `more` is appended to its text, and `servers` to its hosts."""
-        named = sorted(self.named, key=lambda operation: operation is not self.culprit)
+        culprit_then_others = sorted(self.named, key=lambda operation: operation is not self.culprit)
         if self.culprit is not None:
-            returned = self.culprit.return_time
-            if returned is not None:  # the journal has the exact time; see `HistoryClock`
-                returned = next((call.end for call in _calls_of([self.culprit], trace)), returned)
-            facts.update(called_ns=int(self.culprit.call_time), returned_ns=returned)
-            facts.update(("event", event) for event in events_of([self.culprit], trace)[-1:])
+            returned_ns = self.culprit.return_time
+            if returned_ns is not None:  # the journal has the exact time; see `HistoryClock`
+                returned_ns = next((call.end for call in _calls_of([self.culprit], trace)), returned_ns)
+            facts.update(called_ns=int(self.culprit.call_time), returned_ns=returned_ns)
+            if culprits_events := events_of([self.culprit], trace):
+                facts["event"] = culprits_events[-1]  # its return, or its call if it never returned
         if self.rivals:
             facts["rivals"] = " ".join(str(call.end_order) for call in _calls_of(self.rivals, trace))
         text = f"the history is not {self.property}: {self.why}{more}"
-        hosts = dict.fromkeys((*map(host_of, named), *servers))
-        return rule.broken(text, *hosts, events=events_of(named, trace), **facts)
+        distinct_hosts = dict.fromkeys((*map(host_of, culprit_then_others), *servers))
+        return rule.broken(text, *distinct_hosts, events=events_of(culprit_then_others, trace), **facts)
 
 
 def refutation_of(

@@ -122,38 +122,40 @@ class StringForesight:
     def __init__(self, timeline: Timeline) -> None:
         self._timeline = timeline
         operations = timeline.operations
-        found: dict[str, int] = {}
+        last_stage_by_result: dict[str, int] = {}
         self._gets = [index for index in timeline.order if operations[index].input.op == "get"]
         for index in self._gets:
-            found[operations[index].output.value] = timeline.rank[index]
+            last_stage_by_result[operations[index].output.value] = timeline.rank[index]
         self._puts = [index for index, operation in enumerate(operations) if operation.input.op == "put"]
         self._starts: dict[int, list[int]] = {}
         """For each get, the puts whose value is a prefix of the get's result."""
         self._gets.sort(key=timeline.call_stage.__getitem__)
         self._get_calls = [timeline.call_stage[index] for index in self._gets]
-        self._texts = sorted(found)
-        self._last = [found[text] for text in self._texts]
-        self._last_of: dict[str, int] = {}
+        self._results = sorted(last_stage_by_result)
+        """The distinct results of the gets. They are sorted, so those that start with the same string are adjacent."""
+        self._last_stages = [last_stage_by_result[result] for result in self._results]
+        """For each of `_results`, the last stage at which a get returns it."""
+        self._last_stage_by_prefix: dict[str, int] = {}
         """Caches, for each string, the last stage at which a get returns a result that starts with the string."""
-        longest = max(map(len, self._texts), default=0)
+        longest = max(map(len, self._results), default=0)
         self.nowhere: Any = "\0" * (longest + 1)
 
     def matters(self, stage: int, state: Any) -> bool:
-        last = self._last_of.get(state)
-        if last is None:
-            texts = self._texts
-            low = bisect_left(texts, state)
-            if low == len(texts) or not texts[low].startswith(state):
-                last = -1
-            else:
-                high = bisect_left(texts, state + "\U0010ffff", low)
-                while high < len(texts) and texts[high].startswith(state):  # its next character is U+10FFFF itself
-                    high += 1
-                last = max(self._last[low:high])
-            if len(self._last_of) > _CACHE_SIZE:
-                self._last_of.clear()
-            self._last_of[state] = last
-        return last >= stage
+        last_stage = self._last_stage_by_prefix.get(state)
+        if last_stage is None:
+            results = self._results
+            start = bisect_left(results, state)
+            if start == len(results) or not results[start].startswith(state):  # no get ever shows this string
+                last_stage = -1
+            else:  # `results[start:end]` are all the results that start with `state`
+                end = bisect_left(results, state + "\U0010ffff", start)
+                while end < len(results) and results[end].startswith(state):  # its next character is U+10FFFF itself
+                    end += 1
+                last_stage = max(self._last_stages[start:end])
+            if len(self._last_stage_by_prefix) > _CACHE_SIZE:
+                self._last_stage_by_prefix.clear()
+            self._last_stage_by_prefix[state] = last_stage
+        return last_stage >= stage
 
     def hopeless(self, stage: int, state: Any, next_state: Any, used: int) -> bool:
         number = bisect_right(self._get_calls, stage)

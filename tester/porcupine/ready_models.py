@@ -80,18 +80,23 @@ def kv_model() -> Model:
     missing, else with VERSION. Both are final. For a MAYBE that may take effect after its return, see `with_late_puts`.
     """
     return Model(
-        init=lambda: ("", 0),
+        init=lambda: ("", 0),  # a state is (value, version), and a missing key has version 0
         step=_step_kv,
         partition=partition_by_key,
         partition_events=partition_events_by_key,
         describe_operation=_describe_kv,
-        describe_state=lambda state: f"{state[0]!r} (version {state[1]})" if state[1] else "no key",
+        describe_state=_describe_kv_state,
         describe_proof=_proof_of_kv,
         validate=_validate_kv,
         decide=lambda operations: decide_versioned(operations, _describe_kv),
         traits=_traits_of_kv,
-        aspect=lambda state: state[1],
+        aspect=lambda state: state[1],  # the version, because a put can change only a state with the version it names
     )
+
+
+def _describe_kv_state(state: tuple[str, int]) -> str:
+    value, version = state
+    return f"{value!r} (version {version})" if version else "no key"
 
 
 def _step_kv(state: tuple[str, int], input: KvInput, output: KvOutput | None) -> tuple[bool, tuple[str, int]]:

@@ -28,25 +28,33 @@ def access_hooks(host: Host, memory: Memory) -> Hooks:
 
 
 def _attribute_hooks(host: Host, memory: Memory) -> Hooks:
-    kinds, shadows, read = memory.kinds, memory.shadows.by_id, memory.read
-    assigned = memory.assigned
+    # Looked up once, because the hooks run at every access to an attribute.
+    kinds, shadow_by_id, read = memory.kinds, memory.shadows.by_id, memory.read
+    assigned_names = memory.assigned
 
     def reads(owner: Any, name: str, site: Any) -> Any:
         if memory.trail is not None:
             memory.trail.append((id(owner), name, False))
-        if name not in assigned or (thread := host.current) is None or (me := thread.observed) is None:
+        if name not in assigned_names:  # the attribute does not change once its object is shared
+            return owner
+        if (thread := host.current) is None or (me := thread.observed) is None:
             return owner
         try:
-            shadow = shadows.get(id(owner))
+            shadow = shadow_by_id.get(id(owner))
             place = None if shadow is None else shadow.get(name)
-            if place is None and (kinds[type(owner)] < OBJECT or (place := memory.attribute(me, owner, name)) is None):
-                return owner
-            if thread.atomic or host.untimed_depth:
+            if place is None:
+                if kinds[type(owner)] < OBJECT:  # a plain or frozen value cannot change
+                    return owner
+                place = memory.attribute(me, owner, name)
+                if place is None:  # the attribute is a property
+                    return owner
+            if thread.atomic or host.untimed_depth:  # as in `Memory.running`, such accesses are ignored
                 return owner
             if place.token is me.token:  # as in `read`, without the call
                 place.latest = me.epoch, site, me.locks, None
             else:
                 read(me, place, site)
+                # A `# race: ok` on the attribute also covers the container that it holds.
                 if place.is_marked and kinds[type(value := _stored(owner, name))] >= SEQUENCE:
                     memory.contents(value).is_marked = True
         except RecursionError:
@@ -59,12 +67,13 @@ def _attribute_hooks(host: Host, memory: Memory) -> Hooks:
                 memory.trail.append((id(owner), name, True))
             if kinds[type(owner)] < OBJECT or (me := memory.running()) is None:
                 return owner
-            initializes = site[0] & (INITIALIZES | MARKED) == INITIALIZES
-            if initializes and memory.shadows.of(owner).setdefault(BORN, me.epoch) is me.epoch:
-                return owner  # no other thread can have it yet
+            site_traits = site[0]  # compiled code holds a `Site` as a plain tuple
+            is_unmarked_initialization = site_traits & (INITIALIZES | MARKED) == INITIALIZES
+            if is_unmarked_initialization and memory.shadows.of(owner).setdefault(BORN, me.epoch) is me.epoch:
+                return owner  # the object was first seen in this epoch, so no other thread can have it yet
             if (place := memory.attribute(me, owner, name)) is not None:
                 memory.write(me, place, site, owner)
-                if site[0] & IN_PLACE and not place.is_marked:
+                if site_traits & IN_PLACE and not place.is_marked:  # `self.log += entries` also changes the list
                     memory.use_all(_stored(owner, name), WRITE_ALL, site)
         except RecursionError:
             pass
@@ -189,7 +198,8 @@ class _Items:
     def __setitem__(self, key: Any, value: Any) -> None:
         try:
             self._record(key, WRITE_ITEM)
-            if self._site[0] & IN_PLACE:
+            site_traits = self._site[0]
+            if site_traits & IN_PLACE:  # `logs[key] += entries` also changes the list
                 self._memory.use_all(value, WRITE_ALL, self._site)
         except RecursionError:
             pass

@@ -107,7 +107,12 @@ def _variable(place: Place, *sites: Site) -> str:
     A container has no name, so an expression from one of `sites` is used, preferably an attribute of `self`.
     """
     if place.name:
-        name = place.name.replace(f"_{place.owner}__", "__")
+        name = place.name.replace(f"_{place.owner}__", "__")  # Python stores `__term` as `_Raft__term`
         return f"{place.owner}.{name}" if place.owner else name
-    texts = (site.text for site in sites)
-    return max(texts, key=lambda text: (text[:1].isupper(), "." in text, len(text))) or "a container"
+
+    def preference(expression: str) -> tuple[bool, bool, int]:
+        is_of_self = expression[:1].isupper()  # a site writes `self.log` as `Raft.log`
+        is_attribute = "." in expression
+        return is_of_self, is_attribute, len(expression)
+
+    return max((site.text for site in sites), key=preference) or "a container"

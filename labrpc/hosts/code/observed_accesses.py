@@ -207,13 +207,14 @@ class _Accesses(ast.NodeTransformer):
     def visit_Subscript(self, node: ast.Subscript, traits: int = 0) -> ast.AST:
         site = self._site(node, node.value, traits)
         self._inside(node)
-        if not isinstance(node.ctx, ast.Load):
+        if not isinstance(node.ctx, ast.Load):  # `log[3] = entry` or `del log[3]`
             node.value = call_node("__items__", node, node.value, site)
-        elif any(isinstance(index, ast.Slice) for index in getattr(node.slice, "elts", [node.slice])):
+            return node
+        indices = getattr(node.slice, "elts", [node.slice])  # `table[1, 2:]` has two
+        if any(isinstance(index, ast.Slice) for index in indices):  # `log[3:]` counts as a read of the whole list
             node.value = call_node("__contents__", node, node.value, site)
-        else:
-            return call_node("__item__", node, node.value, node.slice, site)
-        return node
+            return node
+        return call_node("__item__", node, node.value, node.slice, site)
 
     def visit_For(self, node: ast.For | ast.AsyncFor) -> ast.AST:
         node.iter = self._wrapped("__each__", node.iter)

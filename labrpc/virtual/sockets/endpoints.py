@@ -219,9 +219,11 @@ class ListeningPort(Endpoint):
         All hosts share `localhost`, so an open connection may already have the same peer address. In that case the new
         connection gets another peer port.
         """
-        spare = 32_768
-        while (other := self._by_peer.get(channel.peer)) is not None and not other.is_closed:
-            channel.peer = channel.peer[0], (spare := spare - 1)
+        spare_port = 32_768
+        while (other_channel := self._by_peer.get(channel.peer)) is not None and not other_channel.is_closed:
+            spare_port -= 1
+            peer_ip = channel.peer[0]
+            channel.peer = peer_ip, spare_port
         self._by_peer[channel.peer] = channel
         self.backlog.append((channel, address))
         self.wake()

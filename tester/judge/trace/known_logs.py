@@ -169,26 +169,39 @@ class _WholeLog:
             self._snapshot_index, self._snapshot_size = index, size
             self._edit(len(self.terms), [])
 
-    def has_entries(self, first: int, terms: list[int], leaders: Sequence[int] = (), *, is_end: bool = False) -> None:
-        """Records that the log has entries with these `terms` from index `first` on.
+    def has_entries(
+        self, first: int, terms: list[int], leaders_terms: Sequence[int] = (), *, is_end: bool = False
+    ) -> None:
+        """Records that the log has entries with these `terms` (at least one) from index `first` on.
 
         Later entries are kept, unless there is a conflict or `is_end` says that the log ends here. Earlier entries may
-        be filled in from `leaders`, the terms in the leader's log.
+        be filled in from `leaders_terms`, the terms in the leader's log.
         """
-        own, end = self.terms, first + len(terms)
         if not 0 <= first < _LONGEST:
             return
-        if not first:
+        old_terms = self.terms
+        end = first + len(terms)
+        if not first:  # index 0 has no entry
             terms = [0, *terms[1:]]
-        elif own[first : first + 1] != terms[:1]:  # §5.3: logs that agree at an entry agree before it
-            same = next((log for log in (leaders, self._before_crash) if log[first : first + 1] == terms[:1]), own)
-            start = min(first, len(own)) if same is own else 0
-            first, terms = start, [*same[start:first], *[0] * (first - len(same)), *terms]
-        if own[first:end] != terms or (is_end and len(own) > end):
-            pairs = list(zip(own[first:end], terms, strict=False))
-            is_end |= any(0 != old != new for old, new in pairs)
-            equal = next((n for n, (old, new) in enumerate(pairs) if old != new), len(pairs))
-            self._edit(first + equal, terms[equal:] + ([] if is_end else own[end:]))
+        elif old_terms[first : first + 1] != terms[:1]:  # the first entry is new, so those before it may be new too
+            earlier_terms = self._new_terms_before(first, terms[0], leaders_terms)
+            first -= len(earlier_terms)
+            terms = [*earlier_terms, *terms]
+        has_surplus = is_end and len(old_terms) > end
+        if old_terms[first:end] == terms and not has_surplus:  # all this is known already
+            return
+        term_pairs = list(zip(old_terms[first:end], terms, strict=False))
+        has_conflict = any(old != 0 and old != new for old, new in term_pairs)  # 0 is a term that was not known
+        later_terms = [] if is_end or has_conflict else old_terms[end:]
+        unchanged_count = next((offset for offset, (old, new) in enumerate(term_pairs) if old != new), len(term_pairs))
+        self._edit(first + unchanged_count, terms[unchanged_count:] + later_terms)
+
+    def _new_terms_before(self, index: int, term: int, leaders_terms: Sequence[int]) -> list[int]:
+        """Returns the terms to record just before `index`, now that the entry there is known to have `term`."""
+        for other_terms in (leaders_terms, self._before_crash):
+            if other_terms[index : index + 1] == [term]:  # §5.3: logs that agree at an entry agree before it
+                return list(other_terms[:index])
+        return [0] * (index - len(self.terms))  # the known terms stay, and a gap after them is filled with unknown ones
 
     def _edit(self, first: int, terms: list[int]) -> None:
         first = min(first, len(self.terms))

@@ -13,6 +13,7 @@ from __future__ import annotations
 import math
 from collections import defaultdict
 from collections.abc import Callable, Iterable
+from typing import NamedTuple
 
 from labrpc.base.verdict import Rule, Verdict
 from tester.base.text import short_repr, span
@@ -91,6 +92,11 @@ _UNDER_WAY = 0.03
 """If a vote request comes within this many seconds after a message, the election may have begun before that message."""
 
 
+class _TimerReset(NamedTuple):
+    at: float
+    term: int
+
+
 class Model:
     """Tracks the states that server `me` may be in, in a cluster of `size` servers, and checks its messages."""
 
@@ -139,8 +145,8 @@ class Model:
         self._former_logs: dict[Log, int] = {}
         """Maps each log that the server may have had earlier to the last term in which it may have had that log."""
         self._booted, self._first_term = now, self.term
-        self._reset = -math.inf, 0
-        """The time and the term at which the server last had to reset its election timer."""
+        self._timer_reset = _TimerReset(at=-math.inf, term=0)
+        """When the server last had to reset its election timer."""
         self._elections = [-math.inf] * 2
         self._heard: set[int] = set()
         """The terms that the server has entered because it has agreed to a request."""
@@ -191,39 +197,52 @@ class Model:
 
         Whether the server was allowed to refuse the request is left to `owes_vote` and `owed_append`.
         """
-        term, flag = request.term, AGREES.get(request.method)
-        if type(reply.get("term")) is not int or (flag and flag not in reply):
+        agreement_field = AGREES.get(request.method)  # the reply to a snapshot has none
+        if type(reply.get("term")) is not int or (agreement_field and agreement_field not in reply):
             self.fail(REPLY_FIELDS, "does not return a reply with the fields that the paper gives for this RPC")
-        agrees = bool(flag and reply[flag])
-        self.highest_term = max(self.highest_term, term)
-        if term < (newest := max(self.term, reply["term"])):
-            if agrees:
-                self.fail(
-                    TERM_STAYS,
-                    f"accepts a request of term {term}, though it has already reached term {newest} and must reject "
-                    "older terms",
-                )
-            if reply["term"] <= term:
-                self.fail(
-                    TELLS_ITS_TERM,
-                    f"answers with term {reply['term']}, though it has already reached term {newest}; a reply must "
-                    "carry the current term",
-                )
+        agrees = bool(agreement_field and reply[agreement_field])
+        self.highest_term = max(self.highest_term, request.term)
+        servers_term = max(self.term, reply["term"])
+        if request.term < servers_term:
+            self._answered_outdated(request, reply, servers_term, agrees=agrees)
             return
         if agrees:
-            self._enter(term)
+            self._enter(request.term)
         if request.method == VOTE:
-            if not self._habits.ignores_candidates:
-                self._asked_in = max(self._asked_in, term)
-            if agrees and self._leaders.get(term) != request.sender:  # a vote for the known leader changes nothing
-                self._saved_term = term
-                if self._votes.get(term) != request.sender:
-                    self._granted(request)
-                    self._reset = now, term
-            return
+            self._answered_candidate(request, now, agrees=agrees)
+        else:
+            self._answered_leader(request, reply, now, agrees=agrees)
+
+    def _answered_outdated(self, request: Request, reply: Facts, servers_term: int, *, agrees: bool) -> None:
+        """Checks that the server refuses a request from before `servers_term`, and tells the sender a newer term."""
+        if agrees:
+            self.fail(
+                TERM_STAYS,
+                f"accepts a request of term {request.term}, though it has already reached term {servers_term} and must "
+                "reject older terms",
+            )
+        if reply["term"] <= request.term:
+            self.fail(
+                TELLS_ITS_TERM,
+                f"answers with term {reply['term']}, though it has already reached term {servers_term}; a reply must "
+                "carry the current term",
+            )
+
+    def _answered_candidate(self, request: Request, now: float, *, agrees: bool) -> None:
+        term = request.term
+        if not self._habits.ignores_candidates:
+            self._asked_in = max(self._asked_in, term)
+        if agrees and self._leaders.get(term) != request.sender:  # a vote for the known leader changes nothing
+            self._saved_term = term
+            if self._votes.get(term) != request.sender:  # otherwise the server only repeats its vote
+                self._granted(request)
+                self._timer_reset = _TimerReset(now, term)
+
+    def _answered_leader(self, request: Request, reply: Facts, now: float, *, agrees: bool) -> None:
+        term = request.term
         self._leaders[term] = request.sender
-        if agrees or reply["term"] == term:
-            self._reset = now, term
+        if agrees or reply["term"] == term:  # even a refusal in the leader's term shows that the server has heard it
+            self._timer_reset = _TimerReset(now, term)
         self._taken_terms.add(term)
         self._former_logs |= dict.fromkeys(self.logs, term)
         if request.method == INSTALL:
@@ -411,12 +430,12 @@ class Model:
         self._taken_terms.add(term)
         if self._habits.has_own_messages or PRE_VOTE in self._habits.readable:
             return  # a vote request does not show when the timer expired
-        reset, reset_in = self._reset
-        if term > reset_in and _UNDER_WAY < at - reset < _TOO_SOON:
+        time_since_reset = at - self._timer_reset.at
+        if term > self._timer_reset.term and _UNDER_WAY < time_since_reset < _TOO_SOON:
             self.fail(
                 TIMER_RESET,
-                f"starts an election only {span(at - reset)} after hearing from its leader or granting a vote; both "
-                "must reset the election timer",
+                f"starts an election only {span(time_since_reset)} after hearing from its leader or granting a vote; "
+                "both must reset the election timer",
             )
         if at - self._booted < _UNDER_WAY:
             self.fail(
