@@ -26,14 +26,17 @@ from tester.porcupine.time_limit import OutOfTime, TimeLimit
 
 __all__ = ["Contradiction", "contradiction_of_the_culprit", "find_contradiction"]
 
-_FEW, _MOST = 3, 4
-"""A contradiction may list `_MOST` answers if they are illegal by themselves.
+_FEW_ANSWERS, _MOST_ANSWERS = 3, 4
+"""A contradiction may list `_MOST_ANSWERS` answers if they are illegal by themselves.
 
-If more would be needed, it lists only `_FEW`, and assumes that the earlier answers are right.
+If more would be needed, it lists only `_FEW_ANSWERS`, and assumes that the earlier answers are right.
 """
 
 _BUDGET, _BUDGET_FACTOR = 20_000, 10
 """Each check may explore `_BUDGET` configurations, plus `_BUDGET_FACTOR` per operation."""
+
+_NONE_KNOWN = -1
+"""Stands for the length of a legal prefix while none is known. It is below 0, so that length 0 is tried too."""
 
 
 def find_contradiction(
@@ -47,21 +50,26 @@ def find_contradiction(
     if info.culprit is None:
         return None
     partition, culprit = info.culprit
+    operations = info.partitions[partition]
     limit = TimeLimit(timeout)
     with contextlib.suppress(OutOfTime):
-        if (find_own := limit.watched(model).contradiction) and (own := find_own(info.partitions[partition])):
-            return replace(own, partition=partition)
-    answers = _Answers(model, info.partitions[partition], limit)
-    places: list[int] = []
+        find_with_model = limit.watched(model).contradiction  # a model may have its own way to find one
+        if find_with_model and (models_contradiction := find_with_model(operations)):
+            return replace(models_contradiction, partition=partition)
+    answers = _Answers(model, operations, limit)
+    kept_places: list[int] = []
     with contextlib.suppress(OutOfTime, ModelError):
-        count = answers.illegal_prefix(culprit)
-        while count and len(places) < _MOST:
-            places.append(count - 1)
-            count = answers.fewest(places, count - 1)
-        if not count:
-            return answers.contradiction(partition, places, 0)
-    del places[_FEW:]
-    return answers.contradiction(partition, places, min(places, default=0))
+        # Each round keeps the last answer of the shortest illegal prefix, and finds how much of the rest is needed.
+        prefix_length = answers.illegal_prefix_near(culprit)
+        while prefix_length and len(kept_places) < _MOST_ANSWERS:
+            last_place = prefix_length - 1
+            kept_places.append(last_place)
+            prefix_length = answers.shortest_illegal_prefix(kept_places, illegal_length=last_place)
+        if not prefix_length:  # the kept answers need no earlier ones
+            return answers.contradiction(partition, kept_places, earlier=0)
+    # More answers are needed, or the search has been cut short. So all those before the kept ones count as right.
+    del kept_places[_FEW_ANSWERS:]
+    return answers.contradiction(partition, kept_places, earlier=min(kept_places, default=0))
 
 
 def contradiction_of_the_culprit(
@@ -72,76 +80,109 @@ def contradiction_of_the_culprit(
     `blamed` has the indices in `partition` of the culprit, and then of the operations that are said to contradict it.
     """
     earliest = find_contradiction(model, info, timeout=timeout)
-    if earliest is None or (earliest.partition == partition and blamed[0] in earliest.operations):
+    if earliest is None:
+        return None
+    culprit = blamed[0]
+    if earliest.partition == partition and culprit in earliest.operations:
         return earliest
+    # The earliest contradiction is about other operations, so the blamed answers must be illegal by themselves.
     with contextlib.suppress(OutOfTime, ModelError):
         answers = _Answers(model, info.partitions[partition], TimeLimit(timeout))
-        return answers.contradiction(partition, answers.illegal_among(blamed), 0)
+        return answers.contradiction(partition, answers.places_if_illegal(blamed), earlier=0)
     return None
 
 
 class _Answers:
-    """The operations of a partition that returned. A *place* is a position among them, in the order of returns."""
+    """The operations of a partition that returned.
+
+    An *index* is a position in the partition. A *place* is a position among the answers, in the order of returns.
+    """
 
     def __init__(self, model: Model | NondeterministicModel, operations: Sequence[Operation], limit: TimeLimit) -> None:
-        self._model, self._operations, self._limit = limit.watched(model), operations, limit
-        self._ends = {index: end for index, call in enumerate(operations) if (end := call.return_time) is not None}
-        self._order = sorted(self._ends, key=self._ends.__getitem__)
-        traits = self._model.traits
-        self._forgotten = [
-            None
-            if traits and traits(operation.input, operation.output).observer
-            else Operation(operation.client_id, operation.input, operation.call_time)
-            for operation in operations
-        ]
+        self._model = limit.watched(model)
+        self._operations = operations
+        self._limit = limit
+        self._return_time_by_index = {
+            index: operation.return_time
+            for index, operation in enumerate(operations)
+            if operation.return_time is not None
+        }
+        self._index_by_place = sorted(self._return_time_by_index, key=self._return_time_by_index.__getitem__)
+        self._forgotten_operations = [self._forgotten(operation) for operation in operations]
 
-    def illegal_prefix(self, culprit: int) -> int:
+    def _forgotten(self, operation: Operation) -> Operation | None:
+        """Returns `operation` as if it had never returned, or None if it can be left out because it changes nothing."""
+        traits = self._model.traits
+        if traits and traits(operation.input, operation.output).observer:
+            return None
+        return Operation(operation.client_id, operation.input, operation.call_time)
+
+    def illegal_prefix_near(self, culprit: int) -> int:
         """Returns the length of the shortest illegal prefix of the answers, or 0 if none can be proved illegal.
 
         The search starts at the answer of `culprit`, which should be close to the end of that prefix.
         """
-        count = self._order.index(culprit) + 1 if culprit in self._ends else len(self._order)
-        legal, stride = -1, 1
-        while not self._are_illegal(count, ()):
-            if count == len(self._order):
+        answer_count = len(self._index_by_place)
+        has_returned = culprit in self._return_time_by_index
+        length = self._index_by_place.index(culprit) + 1 if has_returned else answer_count
+        legal_length = _NONE_KNOWN
+        stride = 1
+        while not self._are_illegal(length, kept_places=()):
+            if length == answer_count:
                 return 0
-            legal, count, stride = count, min(count + stride, len(self._order)), stride * 4
-        return self.fewest((), count, legal)
+            legal_length = length
+            length = min(length + stride, answer_count)
+            stride *= 4
+        return self.shortest_illegal_prefix(kept_places=(), illegal_length=length, legal_length=legal_length)
 
-    def illegal_among(self, named: Sequence[int]) -> list[int]:
-        """Returns the places of the `named` operations if their answers alone are illegal, and otherwise []."""
-        places = [place for place, index in enumerate(self._order) if index in named]
-        return places if self._are_illegal(0, places) else []
+    def shortest_illegal_prefix(
+        self, kept_places: Sequence[int], illegal_length: int, legal_length: int = _NONE_KNOWN
+    ) -> int:
+        """Returns the smallest n for which the first n answers, plus the answers at `kept_places`, are illegal.
 
-    def fewest(self, places: Sequence[int], illegal: int, legal: int = -1) -> int:
-        """Returns the smallest n for which the first n answers, plus the answers at `places`, are illegal.
-
-        The caller knows that n = `illegal` is enough and that n = `legal` is not. The search starts near `illegal`,
-        because the result is usually there, and checks are cheapest there.
+        The caller knows that n = `illegal_length` is enough and that n = `legal_length` is not. The search starts near
+        `illegal_length`, because the result is usually there, and checks are cheapest there.
         """
         stride = 1
-        while illegal - legal > 1:
-            count = max(illegal - stride, (illegal + legal) // 2 if legal >= 0 else 0)
-            if self._are_illegal(count, places):
-                illegal, stride = count, stride * 4
+        while illegal_length - legal_length > 1:
+            # The strides grow, but once a legal length is known, they go no further than a binary search would.
+            least_length = 0 if legal_length == _NONE_KNOWN else (illegal_length + legal_length) // 2
+            length = max(illegal_length - stride, least_length)
+            if self._are_illegal(length, kept_places):
+                illegal_length = length
+                stride *= 4
             else:
-                legal = count
-        return illegal
+                legal_length = length
+        return illegal_length
 
-    def _are_illegal(self, count: int, places: Sequence[int]) -> bool:
+    def places_if_illegal(self, indices: Sequence[int]) -> list[int]:
+        """Returns the places of the operations at `indices` if their answers alone are illegal, and otherwise []."""
+        places = [place for place, index in enumerate(self._index_by_place) if index in indices]
+        return places if self._are_illegal(prefix_length=0, kept_places=places) else []
+
+    def _are_illegal(self, prefix_length: int, kept_places: Sequence[int]) -> bool:
+        """Whether the first `prefix_length` answers and those at `kept_places` are proved illegal without the rest."""
         if self._limit.is_over:
             raise OutOfTime
-        kept = {*self._order[:count], *(self._order[place] for place in places)}
-        if not kept:
+        kept_indices = set(self._index_by_place[:prefix_length])
+        kept_indices.update(self._index_by_place[place] for place in kept_places)
+        if not kept_indices:  # without any answer, the empty order is legal
             return False
-        end = max(map(self._ends.__getitem__, kept))
-        left = (other if index in kept else self._forgotten[index] for index, other in enumerate(self._operations))
-        check = PartitionCheck(self._model, [other for other in left if other is not None and other.call_time <= end])
-        check.look_on(_BUDGET + _BUDGET_FACTOR * len(check.operations))
+        last_return_time = max(map(self._return_time_by_index.__getitem__, kept_indices))
+        history = []
+        for index, original in enumerate(self._operations):
+            operation = original if index in kept_indices else self._forgotten_operations[index]
+            if operation is not None and operation.call_time <= last_return_time:  # a later call affects no kept answer
+                history.append(operation)
+        check = PartitionCheck(self._model, history)
+        check.look_on(_BUDGET + _BUDGET_FACTOR * len(history))
         return check.verdict is CheckResult.ILLEGAL
 
-    def contradiction(self, partition: int, places: Sequence[int], earlier: int) -> Contradiction | None:
-        indices = tuple(self._order[place] for place in sorted(places))
-        named = map(self._operations.__getitem__, indices)
-        proofs = tuple(self._model.describe_proof(answer.input, answer.output) for answer in named)
-        return Contradiction(partition, indices, proofs, earlier) if indices else None
+    def contradiction(self, partition: int, places: Sequence[int], *, earlier: int) -> Contradiction | None:
+        """Builds the contradiction of the answers at `places`. Returns None if there are no such answers."""
+        if not places:
+            return None
+        indices = tuple(self._index_by_place[place] for place in sorted(places))
+        operations = (self._operations[index] for index in indices)
+        proofs = tuple(self._model.describe_proof(operation.input, operation.output) for operation in operations)
+        return Contradiction(partition, indices, proofs, earlier)
