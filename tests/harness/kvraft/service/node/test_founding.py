@@ -7,10 +7,10 @@ import json
 import logging
 
 import pytest
-from kvraft.service.consensus.messages import PreVoteArgs, SuccessorVoteArgs, TimeoutNowArgs
 
 from kvraft.rpc import Err
 from kvraft.service import Listener
+from kvraft.service.consensus.messages import PreVoteArgs, SuccessorVoteArgs, TimeoutNowArgs
 from labrpc import decode, encode
 from raft.messages import RequestVoteArgs
 from tests.harness.kvraft.conftest import kvraft, on_loop
