@@ -15,7 +15,6 @@ from labrpc.virtual.recorded_inbox import this_python
 from tester.base.material import SKELETON
 from tester.course.rules.course_file import NO_COURSE, Course
 from tester.course.rules.course_tests import check_course_tests
-from tester.course.rules.run_counts import DEFAULT_RUNS
 from tester.course.update.changes import Release
 from tester.course.update.marker import Marker
 from tester.instructor.release.course_pages import check_comments, course_pages
@@ -34,9 +33,7 @@ from tester.parts import LAB_PACKAGES, is_among, packages_of
 __all__ = ["checked_release", "unpacked_release"]
 
 
-def checked_release(
-    root: Path, course: Course = NO_COURSE, default_runs: int = DEFAULT_RUNS, earlier: Marker | None = None
-) -> Release:
+def checked_release(root: Path, course: Course = NO_COURSE, earlier: Marker | None = None) -> Release:
     """Builds the release of the active `course` from the project at `root`.
 
     `earlier` is the marker of the lab that the release is for, if that lab exists already.
@@ -45,18 +42,16 @@ def checked_release(
         UsageError: the release would reveal something private, release.toml does not match the project's files, or
             the course's rules are invalid.
     """
-    return with_wheel(with_raft_if_due(unpacked_release(root, course, default_runs, earlier), course, earlier))
+    return with_wheel(with_raft_if_due(unpacked_release(root, course, earlier), course, earlier))
 
 
-def unpacked_release(
-    root: Path, course: Course = NO_COURSE, default_runs: int = DEFAULT_RUNS, earlier: Marker | None = None
-) -> Release:
+def unpacked_release(root: Path, course: Course = NO_COURSE, earlier: Marker | None = None) -> Release:
     """Like `checked_release`, but the harness is still source code, and there is no given Raft."""
     manifest = load_manifest(root)
     check_course_tests(course)
     check_comments(manifest, course)
     parts = chosen_parts(course, earlier)
-    release = whole_release(manifest, course, default_runs)
+    release = whole_release(manifest, course)
     courses_files = own_files(manifest, release)
     check_own_files(manifest, course, release.files, courses_files)
     raftlabs_files = {path: content for path, content in release.files.items() if path not in courses_files}

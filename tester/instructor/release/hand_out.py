@@ -13,8 +13,8 @@ from tester.base.material import reference_root
 from tester.base.text import listed
 from tester.course.commands import say, warn
 from tester.course.rules.course_file import Course
-from tester.course.rules.course_rules import rules_of
 from tester.course.rules.course_tests import check_course_tests
+from tester.course.rules.runs_sentence import runs_sentence
 from tester.course.update.changes import GIVEN_RAFT, Release
 from tester.course.update.marker import Marker
 from tester.engine.graded import secret_tests_in
@@ -22,6 +22,7 @@ from tester.instructor.course_stamp import about_other_lab
 from tester.instructor.release.folder_changes import FolderChanges, changes_in
 from tester.instructor.release.front_files import TUTORIAL
 from tester.instructor.release.given_raft import announce_raft
+from tester.instructor.release.handout_headers import announced_rules
 from tester.instructor.release.own_files import check_own_files, list_own_files, own_files, stop_unless_published
 from tester.instructor.release.own_parts import own_secret_lines
 from tester.instructor.release.page_checks import MOST_QUOTED
@@ -30,15 +31,12 @@ from tester.instructor.release.schedule import calendar_lines
 from tester.instructor.release.solution_lines import leaks, secret_lines
 from tester.instructor.release.students_tree import course_warnings
 from tester.instructor.release.trial_runs import try_own_tests
-from tester.instructor.semester_runs import SemesterRuns
 from tester.parts import PACKAGES
 
 __all__ = ["announce_dates", "check_hand_out"]
 
 
-def check_hand_out(
-    console: Console, course: Course, release: Release, lab: Path, earlier: Marker | None, runs: SemesterRuns
-) -> None:
+def check_hand_out(console: Console, course: Course, release: Release, lab: Path, earlier: Marker | None) -> None:
     """Checks what students would get in `lab`, and prints it. Call it before `release` is written there.
 
     Args:
@@ -66,7 +64,7 @@ def check_hand_out(
             f"handout 0 uses the tests of part {TUTORIAL}, but the lab has only {listed(release.parts)}; if students "
             f"should follow that handout, add {TUTORIAL} to `parts`",
         )
-    runs.announce(console, rules_of(course, default_runs=release.default_runs), course)
+    say(console, runs_sentence(announced_rules(course), course))
     list_own_files(console, course, own_files(manifest, release), changes)
 
 

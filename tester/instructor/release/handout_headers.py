@@ -18,12 +18,12 @@ from tester.base.text import listed
 from tester.course.rules.course_file import Course
 from tester.course.rules.course_rules import LateRule, Rules, TestRule, rules_of
 from tester.course.rules.rounding import shown
-from tester.course.rules.run_counts import DEFAULT_RUNS
 from tester.engine.graded import graded_parts
 from tester.instructor.release.schedule import Assignment, long_time, schedule_of
+from tester.instructor.stored_runs import with_stored_runs
 from tester.parts import PARTS
 
-__all__ = ["HANDOUTS", "as_markdown", "handout_of", "list_of_parts", "title_of", "with_headers"]
+__all__ = ["HANDOUTS", "announced_rules", "as_markdown", "handout_of", "list_of_parts", "title_of", "with_headers"]
 
 HANDOUTS = "docs/handouts"
 _GENERAL = "0"
@@ -37,16 +37,16 @@ _TABLE_OF_PARTS = re.compile(r"^(?P<head>\| Part \|.*\n\|-.*\n)(?P<rows>(?:\| \[
 _POINTS_OF_PART = re.compile(r"^(?P<before>\| \[(?P<name>[0-9][A-Z])\].*\| )[\d.]+(?= \|$)", re.MULTILINE)
 
 
-def with_headers(files: Mapping[str, bytes], course: Course, default_runs: int) -> dict[str, bytes]:
+def with_headers(files: Mapping[str, bytes], course: Course) -> dict[str, bytes]:
     """Returns the `files` of a lab, with the handouts as the students of `course` read them.
 
     Raises:
         UsageError: the course's rules are invalid.
     """
-    if course.path is None and default_runs == DEFAULT_RUNS:  # the handouts describe these rules already
+    if course.path is None:  # the handouts describe these rules already
         return dict(files)
     schedule = schedule_of(course)
-    rules = rules_of(course, parts=graded_parts(), default_runs=default_runs)
+    rules = announced_rules(course, graded_parts())
     names = [file for file in sorted(files) if PurePosixPath(file).match(f"{HANDOUTS}/*.md")]
     pages = {file: _HEADER.sub("", files[file].decode(errors="replace").replace("\r\n", "\n")) for file in names}
     written = dict(files)
@@ -54,6 +54,11 @@ def with_headers(files: Mapping[str, bytes], course: Course, default_runs: int) 
         header = [*_header(file, pages, rules, schedule)]
         written[file] = _with_header(_with_points(_with_rows_of(schedule, text), rules), header).encode()
     return written
+
+
+def announced_rules(course: Course, parts: Sequence[str] = ()) -> Rules:
+    """Returns the rules that the handouts state, which are those by which `tester grade` would grade new work."""
+    return with_stored_runs(rules_of(course, parts=parts), course, course.instructor.place("results"))
 
 
 def list_of_parts(schedule: Sequence[Assignment], folder: str) -> str:

@@ -7,7 +7,6 @@ from rich.console import Console
 
 from tester.base.material import HARNESS_ROOT
 from tester.course.rules.course_file import Course, load_course
-from tester.course.rules.run_counts import FULL_RUNS
 from tester.course.update import update_tree
 from tester.course.update.student_tree import last_marker
 from tester.course.update.update_tree import Update, UpdateRequest, check_course_stays, newer_lab, update_from_lab
@@ -15,7 +14,6 @@ from tester.instructor.course_defaults import course_here
 from tester.instructor.course_secret import keep_private
 from tester.instructor.release.build_release import checked_release
 from tester.instructor.release.hand_out import announce_dates, check_hand_out
-from tester.instructor.semester_runs import SemesterRuns
 
 __all__ = ["register"]
 
@@ -31,11 +29,10 @@ def _update(out: Console, err: Console, request: UpdateRequest) -> int:
     earlier = last_marker(request.folder)
     if earlier is not None:
         check_course_stays(request.folder.resolve(), earlier, has_course=course.path is not None)
-    runs = SemesterRuns(FULL_RUNS if earlier is None else earlier.default_runs, request.folder)
-    release = checked_release(HARNESS_ROOT, course, runs.default, earlier)
+    release = checked_release(HARNESS_ROOT, course, earlier)
     update = Update(request, release)
     if course.path is not None:  # a lab without a course is somebody's own, and may have their solution
-        check_hand_out(out, course, release, request.folder, earlier, runs)
+        check_hand_out(out, course, release, request.folder, earlier)
     update.carry_out(out)
     announce_dates(out, course, release)
     if not request.dry_run:

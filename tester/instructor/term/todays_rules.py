@@ -21,6 +21,7 @@ from tester.course.rules.course_rules import Rules, TestRule, rules_of
 from tester.course.runs.grades_database import Store
 from tester.engine.graded import graded_parts
 from tester.instructor.course_stamp import Stamp, check_owner, stamp_of
+from tester.instructor.stored_runs import GRADED_POLICIES
 from tester.instructor.term.facts import stored_course
 
 __all__ = ["CourseFile", "check_course_file", "record_policies", "with_todays_rules"]
@@ -28,8 +29,6 @@ __all__ = ["CourseFile", "check_course_file", "record_policies", "with_todays_ru
 _FACT = "course file"
 _STAMPS = "course stamps"
 """The name of the stored fact {part: the `Stamp` of its course file}. Each part may have a file of its own."""
-_POLICIES = "policies"
-"""The name of the stored fact {test: its policy when it was graded}. The stored rules follow each edit of the file."""
 
 
 class CourseFile(msgspec.Struct):
@@ -192,13 +191,13 @@ def _slip_days(whole: Rules, today: Rules, governed: Collection[str]) -> int | N
 
 def record_policies(store: Store, graded: Rules) -> None:
     """Records the policies with which the tests of `graded` are being graded."""
-    policies = json.loads(store.fact(_POLICIES, "{}")) | {rule.test: rule.policy for rule in graded.tests}
-    store.set_fact(_POLICIES, json.dumps(policies))
+    policies = json.loads(store.fact(GRADED_POLICIES, "{}")) | {rule.test: rule.policy for rule in graded.tests}
+    store.set_fact(GRADED_POLICIES, json.dumps(policies))
 
 
 def _parts_with_too_few_runs(store: Store, whole: Rules, today: Mapping[str, TestRule]) -> list[str]:
     """Returns the parts in which a test has a new policy that measures a share, and has had too few runs for it."""
-    policies, parts = json.loads(store.fact(_POLICIES, "{}")), []
+    policies, parts = json.loads(store.fact(GRADED_POLICIES, "{}")), []
     for rule in whole.tests:
         now = today.get(rule.test, rule)
         graded_by = policies.get(rule.test, rule.policy)  # releases up to 0.7.0 did not record it

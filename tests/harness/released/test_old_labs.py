@@ -48,7 +48,9 @@ def run_graded(lab: Path, solution: Path, tests: list[str]) -> dict[str, int]:
 @pytest.mark.parametrize(("release", "lab"), [("0.3.0", "."), ("0.8.0", "lab"), ("0.10.0", "course/lab")])
 def test_the_marker_of_a_lab_has_its_fields(tmp_path, release, lab):
     folder = unpack(release, tmp_path) / lab
-    assert_contains(json.loads(marker_in(folder).text()), json.loads((folder / "release.json").read_bytes()))
+    stored = json.loads((folder / "release.json").read_bytes())
+    stored.pop("default_runs", None)  # a graded part has its runs in the results folder
+    assert_contains(json.loads(marker_in(folder).text()), stored)
 
 
 @pytest.mark.slow

@@ -18,17 +18,18 @@ from rich.console import Console
 from labrpc.errors import UsageError
 from tester.base.course_parts import active_course
 from tester.course.rules.course_file import NO_COURSE
-from tester.course.rules.course_rules import LateRule
+from tester.course.rules.course_rules import LateRule, rules_of
 from tester.course.runs.grades_database import Store
 from tester.course.runs.scores import PartScore, SubmissionScore
 from tester.course.submission.submission import Submission
 from tester.instructor.course_secret import guard_secret
 from tester.instructor.results.results_folder import is_edited
 from tester.instructor.results.written_grades import Cell, Held, WrittenGrades, is_written_file
+from tester.instructor.stored_runs import GRADED_POLICIES, with_stored_runs
 from tester.instructor.term.changed_tests import outdated_results
 from tester.instructor.term.facts import Facts, stored_course
 from tester.instructor.term.migrate import open_store
-from tester.instructor.term.todays_rules import _POLICIES, CourseFile, _stamps
+from tester.instructor.term.todays_rules import CourseFile, _stamps
 from tests.harness.courses import rules_in
 from tests.harness.own_pytest import run_tester
 from tests.harness.released.releases import assert_contains, hand_ins_of, rows_of, unpack
@@ -99,10 +100,11 @@ def test_the_facts_of_a_grading_are_read_field_by_field(enter, course):
         read = {**vars(Facts.load(store)), "course": stored_course(store).as_json()}
         read["course file"] = CourseFile.load(store)
         read["course stamps"] = {part: list(stamp) for part, stamp in _stamps(store, NO_COURSE).items()}
-        read["policies"] = json.loads(store.fact(_POLICIES, "{}"))
+        read["policies"] = json.loads(store.fact(GRADED_POLICIES, "{}"))
         assert store.suite == stored["suite"]
     rules = json.loads(stored["course"])
     late = rules.pop("late")  # the default for parts that have no rule of their own
+    rules.pop("default_runs", None)  # the default for parts that were not graded yet; each test has its own runs
     stored["course"] = json.dumps({"late_of": {"2A": late}, **rules})
     # The rest is plain text, or is written for other programs, or is empty here.
     for name in stored.keys() - {"after", "format", "seeds", "suite", "exceptions version", "settings", "ids"}:
@@ -281,10 +283,15 @@ def test_a_term_recognises_its_secret(enter, secret, is_warned):
     assert ("differs from the course's original secret" in flattened(console.file.getvalue())) == is_warned
 
 
-@pytest.mark.parametrize(("course", "runs"), [("0.7.0/term", 20), ("0.8.0/term", 4)])
-def test_a_term_keeps_the_default_runs_with_which_it_began(enter, course, runs):
-    with open_store(enter(course)) as store:
-        assert stored_course(store).default_runs == runs
+@pytest.mark.parametrize("course", POINTS)
+def test_a_graded_part_keeps_the_runs_that_its_release_stored(enter, course):
+    grades = enter(course)
+    [(stored,)] = rows_of(grades, "SELECT value FROM facts WHERE name = 'course'")
+    runs_by_test = {rule["test"]: rule["runs"] for rule in json.loads(stored)["tests"]}
+
+    rules = with_stored_runs(rules_of(NO_COURSE, parts=["2A"]), NO_COURSE, grades)
+
+    assert runs_by_test.items() <= {rule.test: rule.runs for rule in rules.tests}.items()
 
 
 def test_a_term_tells_its_upload_from_an_export(enter):

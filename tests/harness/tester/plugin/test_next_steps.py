@@ -9,7 +9,6 @@ import pytest
 
 from raftlab.install import FIRST_TEST
 from tester.base.course_parts import Declarations
-from tester.course.rules.run_counts import DEFAULT_RUNS
 from tester.plugin import next_steps
 from tests.harness.conftest import ROOT
 from tests.harness.solutions import changed_reference, plant_mutant
@@ -49,13 +48,10 @@ def test_there_is_no_advice_before_the_whole_part_has_passed(run_pytest, monkeyp
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize(
-    ("rules", "default", "runs"), [({}, DEFAULT_RUNS, DEFAULT_RUNS), ({}, 20, 20), ({"runs": 7}, 20, 7)]
-)
-def test_the_advice_has_the_runs_of_the_course(run_pytest, monkeypatch, rules, default, runs):
+@pytest.mark.parametrize(("rules", "runs"), [({}, 1), ({"runs": 7}, 7)])
+def test_the_advice_has_the_runs_of_the_course(run_pytest, monkeypatch, rules, runs):
     choose(monkeypatch, ONE)
     monkeypatch.setattr(next_steps, "active_course", lambda: Declarations(data=rules))
-    monkeypatch.setattr(next_steps, "default_runs_of", lambda _: default)
     run_pytest("-m", "2A", "--seed", "1", tests=f"{ELECTION}::{ONE[0]}").stdout.fnmatch_lines([f"*each test: {runs})*"])
 
 

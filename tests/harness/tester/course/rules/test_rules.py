@@ -19,7 +19,7 @@ from tester.course.rules import course_rules
 from tester.course.rules.course_rules import LateRule, Rules, TestRule
 from tester.course.rules.days_late import days_in
 from tester.course.rules.grading_options import graded_here
-from tester.course.rules.run_counts import DEFAULT_RUNS
+from tester.course.rules.run_counts import FEW_RUNS
 from tester.course.rules.seeds import HiddenSeeds, PublicSeeds, read_secret, read_seeds
 from tester.course.runs.job_plan import check_runs, jobs_of
 from tester.course.submission.read_submission import digest_of
@@ -59,9 +59,9 @@ def test_the_example_loads_and_says_what_its_comments_say():
 def test_without_a_file_every_run_must_pass_for_the_points_in_the_tests():
     found = rules_in(None)
     assert found.parts == ("2A", "2B", "2C", "2D", "3A", "3B", "4A", "4B")
-    assert {each.runs for each in found.tests} == {DEFAULT_RUNS, 20}
+    assert {each.runs for each in found.tests} == {1, FEW_RUNS, 20}
     assert rule(found, "test_initial_election").points == 10
-    assert rule(found, "test_initial_election").earned(DEFAULT_RUNS - 1) == 0
+    assert rule(found, "test_many_elections").earned(19) == 0
     assert found.points_of("2A") == sum(test.points for test in graded_tests("2A")) > 10
     assert rules_in(None, parts=["2B", "2A"], runs=3).parts == ("2A", "2B")
 

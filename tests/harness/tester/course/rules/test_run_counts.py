@@ -7,13 +7,14 @@ import json
 import re
 import tomllib
 from collections import Counter
+from dataclasses import replace
 from typing import Any
 
 import pytest
 
 from labrpc.errors import UsageError
 from tester.course.rules.course_rules import Rules
-from tester.course.rules.run_counts import DEFAULT_RUNS, run_count, tuned_table
+from tester.course.rules.run_counts import _NEED_FEW_RUNS, FEW_RUNS, run_count, tuned_table
 from tester.course.rules.seeds import HiddenSeeds
 from tester.course.runs.job_plan import jobs_of
 from tester.course.submission.submission import Submission
@@ -56,25 +57,30 @@ def test_policies_that_measure_a_share_have_20_runs(text):
 def test_by_default_only_the_tests_that_depend_on_chance_have_20_runs():
     rules = course("", parts=[part.name for part in LAB_PARTS])
     storms = {rules.of_part(part.name)[-1].test for part in LAB_PARTS}
-    assert {rule.test for rule in rules.tests if rule.runs != DEFAULT_RUNS} == {*storms, "test_many_elections"}
-    assert {rule.runs for rule in rules.tests} == {DEFAULT_RUNS, 20}
+    assert {rule.test for rule in rules.tests if rule.runs == 20} == {*storms, "test_many_elections"}
+    assert {rule.test for rule in rules.tests if rule.runs == FEW_RUNS} == _NEED_FEW_RUNS
+    assert {rule.runs for rule in rules.tests} == {1, FEW_RUNS, 20}
+
+
+def test_by_default_a_courses_own_tests_run_more_than_once():
+    assert run_count(None, "2A", "test_ours", "all") == run_count(None, "7A", "test_idle", "all") == FEW_RUNS
+
+
+def test_the_default_costs_at_most_half_as_much_as_at_least_four_runs_of_each_test():
+    rules = course("", parts=[part.name for part in LAB_PARTS if not part.elective])
+    more = replace(rules, tests=tuple(replace(rule, runs=max(rule.runs, 4)) for rule in rules.tests))
+    assert cpu_seconds(rules, polls=True) <= cpu_seconds(more, polls=True) / 2
 
 
 def test_an_explicit_number_is_for_every_test_even_if_it_is_the_default():
-    assert set(runs(f"runs = {DEFAULT_RUNS}").values()) == set(runs("", runs=DEFAULT_RUNS).values()) == {DEFAULT_RUNS}
+    assert set(runs("runs = 1").values()) == set(runs("", runs=1).values()) == {1}
 
 
-@pytest.mark.parametrize(
-    ("page", "words"),
-    [
-        ("grading.md", "each test runs {} times"),
-        ("handouts/0.md", "most tests run {} times"),
-        ("teaching/course.md", "each test runs {} times"),
-        ("course.toml", "the default is {},"),
-    ],
-)
-def test_the_manual_gives_the_default(page, words):
-    assert words.format(DEFAULT_RUNS) in " ".join((ROOT / "docs" / page).read_text().split())
+@pytest.mark.parametrize("page", ["grading.md", "handouts/0.md", "teaching/course.md"])
+def test_the_manual_gives_the_default(page):
+    text = " ".join((ROOT / "docs" / page).read_text().split())
+    assert "most tests run once" in text
+    assert f"run {FEW_RUNS} times" in text
 
 
 def test_a_courses_own_tests_and_parts_have_20_runs():
@@ -109,7 +115,7 @@ def test_runs_of_a_slow_test_cost_more():
     assert cpu_seconds(course("")) < quick < slow
 
 
-@pytest.mark.parametrize("setting", ["", "3", "5", "20"])
+@pytest.mark.parametrize("setting", ["", "5", "20"])
 def test_the_manual_plans_with_the_hours_of_a_dry_run(setting):
     rules = course(setting and f"runs = {setting}", parts=[part.name for part in LAB_PARTS if not part.elective])
     plain, polling = (round(100 * cpu_seconds(rules, polls=polls) / 3600) for polls in (False, True))

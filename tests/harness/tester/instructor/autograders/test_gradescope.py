@@ -403,13 +403,13 @@ def test_too_little_time_is_refused_before_anything_is_written(tmp_path: Path, i
         assert (exit_code, out.exists()) == (code, code == 0), printed
         return " ".join(printed.split())
 
-    assert "--minutes" not in said("", 2), "Gradescope allows no limit that is enough for all parts"
+    assert "--minutes" not in said("--runs 5", 2), "Gradescope allows no limit that is enough for all parts"
     assert "Autograder Points to 60," in said("--parts 2A", 0)
     [enough] = re.findall(r"use --minutes (\d+)", said("--parts 2A --runs 20", 2))
     said(f"--parts 2A --runs 20 --minutes {int(enough) - 1}", 2)
     assert "--workers" not in said(f"--parts 2A --runs 20 --minutes {enough}", 0)
-    said("--cpus 4 --minutes 15", 2)
-    assert "--workers" in said("--cpus 4 --minutes 15 --workers 4", 0)
+    said("--runs 5 --cpus 4 --minutes 15", 2)
+    assert "--workers" in said("--runs 5 --cpus 4 --minutes 15 --workers 4", 0)
 
 
 @pytest.mark.smoke("tester gradescope")

@@ -11,7 +11,6 @@ from markdown_it import MarkdownIt
 
 from labrpc.errors import UsageError
 from tester.course.rules.course_file import load_course
-from tester.course.rules.run_counts import DEFAULT_RUNS
 from tester.instructor.release.handout_headers import as_markdown, with_headers
 from tester.parts import LAB_PARTS
 from tests.harness.conftest import ROOT
@@ -36,7 +35,7 @@ ALL_PARTS = f"parts = {[part.name for part in LAB_PARTS]}\n"
 def pages(tmp_path):
     def of(rules: str, files: dict[str, bytes] = OURS) -> dict[str, str]:
         (tmp_path / "course.toml").write_text(rules)
-        written = with_headers(files, load_course(tmp_path / "course.toml"), DEFAULT_RUNS)
+        written = with_headers(files, load_course(tmp_path / "course.toml"))
         return {Path(file).stem: content.decode() for file, content in written.items()}
 
     return of

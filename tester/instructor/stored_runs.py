@@ -1,0 +1,36 @@
+"""Keeps the numbers of runs of a part that has been graded, so that late work is graded like the rest of the class."""
+
+from __future__ import annotations
+
+import json
+from dataclasses import replace
+from pathlib import Path
+
+from tester.course.rules.course_file import Course
+from tester.course.rules.course_rules import Rules, TestRule
+from tester.course.runs.grades_database import stored_fact
+
+__all__ = ["GRADED_POLICIES", "with_stored_runs"]
+
+GRADED_POLICIES = "policies"
+"""The name of the stored fact {test: its policy when it was graded}. The stored rules follow each edit of the file."""
+
+
+def with_stored_runs(rules: Rules, course: Course, results: Path | None) -> Rules:
+    """Returns the `rules` of `course`, with the numbers of runs stored in `results` in place of the defaults."""
+    if results is None:
+        return rules
+    stored_rules = json.loads(stored_fact(results, "course") or "{}").get("tests", ())
+    stored_by_test = {rule["test"]: TestRule(**rule) for rule in stored_rules}
+    policy_by_test = json.loads(stored_fact(results, GRADED_POLICIES) or "{}")
+
+    def runs_of(rule: TestRule) -> int:
+        stored = stored_by_test.get(rule.test)
+        if stored is None or course.inherited_by(rule.part, rule.test).runs is not None:
+            return rule.runs
+        graded_by = policy_by_test.get(rule.test, stored.policy)  # releases up to 0.7.0 did not record it
+        if rule.policy not in ("all", graded_by):  # a new policy that measures a pass rate needs enough runs
+            return max(rule.runs, stored.runs)
+        return stored.runs
+
+    return replace(rules, tests=tuple(replace(rule, runs=runs_of(rule)) for rule in rules.tests))
