@@ -31,7 +31,7 @@ from tester.course.submission.read_submission import digest_of
 from tester.course.submission.submission import Refusal, Submission
 from tester.course.submission.submission_names import safe_name
 from tester.instructor import grade
-from tester.instructor.grade import GradeRequest
+from tester.instructor.grade_request import GradeRequest
 from tester.instructor.intake.download_names import owners_in
 from tester.instructor.intake.one_for_each_student import Taken, one_for_each_student
 from tester.instructor.platforms.owner import Owner

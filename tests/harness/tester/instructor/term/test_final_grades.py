@@ -12,7 +12,8 @@ import pytest
 
 from labrpc.errors import UsageError
 from tester.course.rules import course_rules
-from tester.instructor.grade import GradeRequest, grade
+from tester.instructor.grade import grade
+from tester.instructor.grade_request import GradeRequest
 from tests.harness.tester.instructor.term import quick_commands
 from tests.harness.tester.instructor.term.quick_commands import PARTIAL, File, QuickCourse
 
