@@ -3,6 +3,8 @@
     set --> the first thread to take or release a lock at a new place is held --> the test changes the state --> release
 
 Each setting catches one place that no earlier one has caught, so repeating a script tries all its places in turn.
+Threads that reach the place together are held together, unless the setting is for a single thread. A single thread may
+also be held before its first statement, because it may read a field without taking a lock.
 """
 
 from __future__ import annotations
@@ -12,13 +14,16 @@ from collections.abc import Callable, Hashable, Sequence
 from labrpc.base.thread_names import CALL
 from labrpc.virtual.green_thread import STALLED, GreenThread
 
-__all__ = ["HELD_CALL_TAG", "STALL_TAG", "HeldThreads"]
+__all__ = ["HELD_CALL_TAG", "SINGLE_THREAD", "STALL_TAG", "HeldThreads"]
 
 STALL_TAG = "stall"
 """The tag of the annotations on stalled threads. That of a held thread lasts until the thread continues."""
 
 HELD_CALL_TAG = "held call"
 """The tag of the annotation on a call that returns its reply after the test has held it; see `Rpcs.hold_caller`."""
+
+SINGLE_THREAD = 1
+"""The `choice` of a "hold" fault that holds only the first thread at a place, so that the others overtake it."""
 
 _TOGETHER_NS = 5_000_000
 """Threads that reach the place this soon after the first are held too, such as those that send to the other peers."""
@@ -29,6 +34,7 @@ class HeldThreads:
 
     def __init__(self) -> None:
         self.longest_ns = 0
+        self.is_single = False
         self._package = ""
         self._tried: set[Hashable] = set()
         self._place: Hashable = None
@@ -36,16 +42,18 @@ class HeldThreads:
         self._held: list[GreenThread] = []
         self.annotation_by_thread: dict[GreenThread, int] = {}
 
-    def set(self, longest_ns: int, package: str, wake: Callable[[GreenThread], None]) -> None:
+    def set(self, longest_ns: int, package: str, wake: Callable[[GreenThread], None], *, is_single: bool) -> None:
         """Releases the held threads. Unless `longest_ns` is 0, the threads at the next new place will be held.
 
         Args:
             package: if given, only threads that run code of this package are held, including the test's calls.
+            is_single: whether only the first thread at that place is held.
         """
         for thread in self._held:
             if thread.waits_for == STALLED:
                 wake(thread)
         self.longest_ns, self._package, self._held = longest_ns, package, []
+        self.is_single = is_single
 
     def holds(self, thread: GreenThread, stack: Sequence[str], place: Hashable, now: int) -> bool:
         """Decides whether to hold `thread` at `place`. `stack` has the file:line of each of its frames."""
@@ -71,7 +79,7 @@ class HeldThreads:
 
     def _joins(self, place: Hashable, now: int) -> bool:
         """Whether a thread at `place` waits with those that are held already."""
-        if not self._held or place != self._place:
+        if self.is_single or not self._held or place != self._place:
             return False
         # A service may start a thread for each request. If a later one went ahead, it would repair the damage.
         return bool(self._package) or now <= self._since + _TOGETHER_NS

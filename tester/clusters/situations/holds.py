@@ -16,6 +16,7 @@ from __future__ import annotations
 import contextlib
 from collections.abc import Callable, Iterator
 
+from labrpc.virtual.held_threads import SINGLE_THREAD
 from labrpc.wire.journal import Annotated
 from tester.clusters.situations.stage import NotReached, Stage
 
@@ -30,9 +31,10 @@ _UNTIL_RELEASED = 60.0
 class Hold:
     """One round of a script, in which the threads at one place are held."""
 
-    def __init__(self, stage: Stage, package: str, seconds: float) -> None:
+    def __init__(self, stage: Stage, package: str, seconds: float, *, is_single: bool) -> None:
         self._coordinator, self._judge = stage.cluster.coordinator, stage.cluster.rafts[0]
         self._stage, self._package, self._seconds = stage, package, seconds
+        self._choice = SINGLE_THREAD if is_single else 0
         self._is_catching = False
         self.has_caught = False
         self._coordinator.journal.subscribe(self._on_note, [Annotated])
@@ -46,7 +48,7 @@ class Hold:
     def catching(self) -> Iterator[None]:
         """Holds the first thread that reaches a new place during the block."""
         self._is_catching = True
-        self._coordinator.disturb("0", "hold", self._seconds, package=self._package)
+        self._coordinator.disturb("0", "hold", self._seconds, self._choice, package=self._package)
         try:
             yield
         finally:
@@ -61,18 +63,21 @@ class Hold:
             self._coordinator.disturb("0", "hold", 0)
 
 
-def each_place(stage: Stage, *, package: str = "", seconds: float = _UNTIL_RELEASED) -> Iterator[Hold]:
+def each_place(
+    stage: Stage, *, package: str = "", seconds: float = _UNTIL_RELEASED, is_single: bool = False
+) -> Iterator[Hold]:
     """Yields one hold for each round, until a round finds no new place. Server 0 must not restart in between.
 
     Args:
         package: limits the holds to the threads that run code of this package. Every thread that reaches the place is
             then held, even if it runs a call of the test.
         seconds: how long a thread waits if it is not released.
+        is_single: whether only the first thread at a place is held. The start of a thread is then a place too.
     """
     if stage.cluster.coordinator.clock.is_real:
         raise NotReached("a thread is paused, which needs the virtual clock")
     while stage.tried_places < _MOST_PLACES:
-        hold = Hold(stage, package, seconds)
+        hold = Hold(stage, package, seconds, is_single=is_single)
         yield hold
         if not hold.has_caught:
             return

@@ -154,14 +154,14 @@ UNRELIABLE = Fault(
 )
 HOLD = Fault(
     "hold",
-    "the test holds a thread of {0} just before or after a critical section",
+    "the test holds a thread of {0} while it has no lock",
     blocks=Blocks.NOTHING,
     has_hosts=True,
     ended_by=("end of hold",),
     band="thread held",
     note="a thread may be held",  # the event marks when the test begins to wait for one, not when it catches it
     end="no thread is held any more",
-    shown="the test holds a thread of {0} just before or after a critical section",
+    shown="the test holds a thread of {0} while it has no lock",
 )
 POWER_LOSS = Fault(
     "power loss",

@@ -76,6 +76,7 @@ SCRIPT_BY_MUTANT = {
     "deposed-leader-sends-a-snapshot": races.delayed_snapshot_sender,
     "known-term-spares-the-comparison-after-a-pre-vote": logs.vote_after_a_refusal,
     "late-thread-asks-in-the-next-election": races.repeated_candidate,
+    "late-thread-adds-to-the-old-election": races.straggling_candidate,
 }
 
 
