@@ -8,6 +8,9 @@ tests/harness/saved_failures.py), so after a change in tester/report only the re
 
 The measured text is what `pytest --keep-no-failures` prints. A hash of their names splits the mutants into two halves:
 0 is for work on the reports, and 1 is held out to measure them.
+
+`--folder DIR` measures other mistakes instead. DIR has a file for each, as tests/mutants does, and a mutant_list.md of
+its own. The field `of` of such a file may be the absolute path of any whole solution.
 """
 
 from __future__ import annotations
@@ -18,7 +21,7 @@ import statistics
 import sys
 import traceback
 import zlib
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from concurrent.futures import ProcessPoolExecutor
 from pathlib import Path
 
@@ -53,9 +56,9 @@ class Measured(msgspec.Struct, frozen=True):
         return f"{self.citation:10} {self.lines:3} lines"
 
 
-def catches(root: Path) -> dict[str, tuple[str, int]]:
-    """Mutant -> the test and the seed that catch it in that checkout."""
-    pages = [root / name for name in _LISTS if (root / name).exists()]
+def catches(root: Path, lists: Sequence[str] = _LISTS) -> dict[str, tuple[str, int]]:
+    """Mutant -> the test and the seed that catch it, according to the `lists` in the folder `root`."""
+    pages = [root / name for name in lists if (root / name).exists()]
     rows = [row for page in pages for row in _ROW.findall(page.read_text(encoding="utf-8"))]
     if not rows:
         raise LookupError(f"{root} lists no failing run of a mutant; write the list with `make mutants`")
@@ -118,9 +121,9 @@ def _measure_one(mutant: mutants.Mutant, test: str, seeds: range, keep: Path | N
     return measure(mutant, report)
 
 
-def _chosen(options: argparse.Namespace) -> list[mutants.Mutant]:
-    mutant_by_name = {mutant.name: mutant for mutant in mutants.load_all(ROOT / mutants.FOLDER)}
-    names = [name for name in catches(ROOT) if name in mutant_by_name]
+def _chosen(options: argparse.Namespace, listed_names: Iterable[str]) -> list[mutants.Mutant]:
+    mutant_by_name = {mutant.name: mutant for mutant in mutants.load_all(options.folder or ROOT / mutants.FOLDER)}
+    names = [name for name in listed_names if name in mutant_by_name]
     if unknown := set(options.only or ()).difference(names):
         sys.exit(f"no failing run is listed for {', '.join(sorted(unknown))}; see {_LISTS[0]}")
     if options.only:
@@ -137,6 +140,7 @@ def _options() -> argparse.Namespace:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("half", type=int, choices=(0, 1), nargs="?", help="only the mutants of this half")
     parser.add_argument("-n", "--workers", type=int, default=2)
+    parser.add_argument("--folder", type=Path, metavar="DIR", help="the mistakes in DIR, instead of tests/mutants")
     parser.add_argument("--sample", type=int, help="only so many mutants, spread evenly over the list")
     parser.add_argument("--part", nargs="+", help="only the mutants of these parts")
     parser.add_argument("--only", nargs="+", metavar="NAME", help="only these mutants")
@@ -150,7 +154,8 @@ def _options() -> argparse.Namespace:
 def main() -> int:
     options = _options()
     before = msgspec.json.decode(options.compare.read_bytes(), type=dict[str, Measured]) if options.compare else None
-    chosen_mutants, run_by_name = _chosen(options), catches(ROOT)
+    run_by_name = catches(options.folder, ["mutant_list.md"]) if options.folder else catches(ROOT)
+    chosen_mutants = _chosen(options, run_by_name)
     measured_by_name: dict[str, Measured] = {}
     errors = 0
     with ProcessPoolExecutor(options.workers) as pool:
