@@ -73,7 +73,7 @@ def examine_acquire(host: Kernel, lock: Any) -> bool:
     if len(chain) == 1:
         if host.is_project and lock.taken_at is not None:
             return False  # libraries call acquire() twice to wait for another thread's release()
-        text = f"{thread_title(thread_name(me))} acquires {lock_name(host, lock)}, which it holds already"
+        text = f"{thread_title(thread_name(me))} already holds {lock_name(host, lock)}, and acquires it again"
     else:
         links = [
             f"{_shown(waiter)} waits for {lock_name(host, wanted)}, held by {_shown(wanted.owner)}"

@@ -307,6 +307,11 @@ class Reader:
             source = self._snapshots.source_of(event.host, index, applied.content)
             note = self._note(event.at, event.host, "snapshot", f"{source.value} (index {index})", value=index)
             note.snapshot_source = source
+        elif applied.is_void:  # the tester ignores such a message, so the server has applied nothing
+            text = "an ApplyMsg with neither command_valid nor snapshot_valid"
+            self._note(event.at, event.host, "annotate", text, topic="apply_ch")
+        elif index is None:
+            self._note(event.at, event.host, "apply", f"puts {_shown(applied.content)} into apply_ch")
         else:
             self._snapshots.applied_command(event.host)
             has_a_service = self._has_submitted or STORE in self._run_trace.services

@@ -91,9 +91,18 @@ class Dependencies:
 
     def step_of(self, origin: Origin) -> Step | None:
         step = self.incarnations[origin.trail].before(origin.step, "".join(origin.stack[:1]))
-        if step is not None and serves(step):
+        if step is None:
+            return None
+        if serves(step):
             return end_of_the_handler(step, origin.step) or step
-        return step
+        return _before_the_clean_up(step, origin.step)
+
+    def starter_of(self, origin: Origin) -> Step | None:
+        """Returns the step that started the thread of `origin`. That thread may have no steps, if it runs a lambda."""
+        steps = self.incarnations[origin.trail]
+        thread = steps.trail.turns[steps.turn_at(origin.step - 1)].thread
+        position = steps.trail.parents.get(thread)
+        return steps.before(position) if position else None
 
     def reaction_to(self, origin: Origin, host: str) -> list[Step]:
         """Returns the steps with which `host` handled the message that was made at `origin`."""
@@ -284,6 +293,20 @@ class Dependencies:
             yield Edge.SENDER, Question(sender, NO_VALUE if frame.received.value else None)
 
 
+def _before_the_clean_up(last: Step, position: int) -> Step:
+    """If `last` only cleaned up after a `return`, as a `finally` clause does, returns that `return`.
+
+    Only the calls that have returned by trail position `position` count, because the others have no result yet.
+    """
+    for step in reversed(last.callers()):
+        if step.frame.end > position or not (ending := step.frame.ending).code.returns:
+            continue
+        leaves_a_with = bool(step.callees) and _called_name(step.callees[-1]) == "__exit__"
+        if step is not ending or leaves_a_with:
+            return ending
+    return last
+
+
 def _overwrites(step: Step, key: object, writes: bool) -> bool:
     """Whether an access replaces a value without using it. `+=` uses it, and so does a change of a whole container."""
     return writes and bool(key) and not isinstance(step.code.node, ast.AugAssign)
@@ -295,8 +318,8 @@ def _last_calls(step: Step) -> list[Frame]:
 
 
 def _of_result(call: Frame, field: str) -> tuple[Edge, Question]:
-    """Returns the edge to the last step of `call`. If that step is a condition, it has decided the result."""
-    last = call.steps[-1]
+    """Returns the edge to the step that ended `call`. If that step is a condition, it has decided the result."""
+    last = call.ending
     if isinstance(last.code.node, ast.Return) or last.code.decides:
         return Edge.RESULT, Question(last, None, field)
     return Edge.EFFECT, Question(last)

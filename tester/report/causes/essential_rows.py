@@ -142,7 +142,7 @@ class EssentialRows:
 def _has_a_shown_result(helper: Frame) -> bool:
     """Whether the helper's result went into a value of its caller. For a condition, the helper is a part of it."""
     caller = helper.caller
-    return caller is not None and bool(caller.values) and not caller.decides and RESULT in helper.steps[-1].values
+    return caller is not None and bool(caller.values) and not caller.decides and RESULT in helper.ending.values
 
 
 def _only_dispatches(step: Step) -> bool:

@@ -77,7 +77,7 @@ class Excerpt:
         """Of a helper that retries, chooses the last iteration, since that has produced the result."""
         own = {caller.frame for caller in self.anchor.callers()}
         for frame in (step.frame for step in path if step.frame not in own):
-            last = frame.steps[-1] if frame.has_returned else last_whole_iteration(frame.steps[-1])[0]
+            last = frame.ending if frame.has_returned else last_whole_iteration(frame.steps[-1])[0]
             for loop, turn in last.turns.items():
                 if isinstance(loop.node, ast.While):
                     self._turns.setdefault((frame, loop), turn)
@@ -103,7 +103,7 @@ class Excerpt:
                     self._add_with_its_context(step)
                 if step in self.steps and (callee := _worth_opening(step, nearness)) and callee not in calls:
                     # A helper that a condition asks is a part of that condition, so it is next.
-                    pending.insert(0 if step.decides else len(pending), callee.steps[-1])
+                    pending.insert(0 if step.decides else len(pending), callee.ending)
 
     def _is_worth_a_row(self, step: Step, shown: Step, nearness: Mapping[Step, float]) -> bool:
         if step.code in self.codes and step not in self.steps:
@@ -122,7 +122,7 @@ class Excerpt:
         steps = list(self.steps)
         for step in steps:  # the list grows while it is read
             callee = _worth_opening(step, nearness)
-            if callee is not None and _only_computes(callee) and (result := callee.steps[-1]).code not in self.codes:
+            if callee is not None and _only_computes(callee) and (result := callee.ending).code not in self.codes:
                 self.add(result)
                 steps.append(result)
 
@@ -174,7 +174,7 @@ def _worth_opening(step: Step, nearness: Mapping[Step, float]) -> Frame | None:
     if not step.callees or step.code.is_loop:
         return None
     frame = step.callees[-1]
-    last = frame.steps[-1]
+    last = frame.ending
     if last.code.function.endswith("__init__") and not last.is_in_constructor:
         return None
     return frame if not _only_computes(frame) or (last in nearness and not is_accessor(frame)) else None

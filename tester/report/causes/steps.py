@@ -59,6 +59,12 @@ class Frame:
     def has_returned(self) -> bool:
         return self.end != sys.maxsize
 
+    @property
+    def ending(self) -> Step:
+        """The `return` that has ended the call, or else its last step. A `finally` clause runs after the `return`."""
+        returns = (step for code, step in self.latest.items() if code.returns)
+        return max(returns, key=attrgetter("number"), default=self.steps[-1])
+
     def note(self, code: Code, seen: Seen) -> None:
         """Stores the recorded value `seen` where it belongs: in the arguments, in a loop's iteration, or in a step."""
         if code.is_definition:

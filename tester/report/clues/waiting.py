@@ -122,7 +122,7 @@ def _still_leads(run: Case, term: int) -> str:
     commit = max((append.commit for append in run.appends if append.message.source == run.host), default=0)
     applied = run.highest_applied(run.host, run.trace.events)
     if applied < commit:
-        done = f"has put nothing after index {applied} into apply_ch, though it has sent leader_commit {commit}"
+        done = f"has put no entry after index {applied} into apply_ch, though it has sent leader_commit {commit}"
     else:
         done = f"has put the commands up to index {applied} into apply_ch"
     return f"server {run.host} has acted as the leader of term {term} before and after that time, and {done}"

@@ -58,8 +58,10 @@ def stuck_work(case: Case, waits: Mapping[str, Sequence[Wait]], source: SourceFa
     verdict = case.verdict
     if not (case.topic.is_progress or verdict.breaks(graded_rules.RIGHT_COUNT, ENDS_AFTER_KILL)):
         return None
+    if verdict.breaks(NO_DEADLOCK):  # the verdict says itself who waits for whom
+        return None
     end = _EndOfRun(case, waits, source)
-    if verdict.breaks(NO_DEADLOCK, ENDS_AFTER_KILL):
+    if verdict.breaks(ENDS_AFTER_KILL):
         return next(end.longest_wait(), None)
     steps = [end.not_applied()]
     if verdict.breaks(*_OF_CALLS, HANDLERS_RETURN):
@@ -170,7 +172,7 @@ class _EndOfRun:
     def _idle_applier(self, backlog: _Backlog) -> Finding:
         after = f" after index {backlog.applied}" if backlog.applied else ""
         restart = " since its restart" if backlog.boot and backlog.boot.value > 1 else ""
-        text = f"{host_title(backlog.host)} {backlog.news}, but has put nothing{after} into apply_ch{restart}"
+        text = f"{host_title(backlog.host)} {backlog.news}, but has put no entry{after} into apply_ch{restart}"
         return self._finding(text, self._thread(backlog.host, _APPLIES), backlog.events)
 
     def not_woken(self) -> Iterator[Finding]:
@@ -269,7 +271,8 @@ class _EndOfRun:
         """
         waits = [wait for host in self._verdict.hosts[:1] for wait in self._waits.get(host, ()) if not wait.has_ended]
         for wait in sorted(waits, key=lambda wait: (wait.origin.stack[0] != self._verdict.place, wait.origin.at)):
-            text = f"a thread of {host_title(wait.origin.host)} has been waiting since {seconds(wait.origin.at)}"
+            # The wait may be much older, because a thread that polls, or that loses a lock to others, keeps waking up.
+            text = f"a thread of {host_title(wait.origin.host)} last ran at {seconds(wait.origin.at)}"
             yield self._finding(text, wait)
 
     # -------------------------------------------------------------- hosts and threads

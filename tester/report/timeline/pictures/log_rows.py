@@ -262,6 +262,8 @@ def _applied(scene: Scene, server: str) -> str:
     for note in scene.notes(server, "apply", "snapshot", "boot"):
         if note.at > scene.moment:
             break
+        if note.value is None:  # it was no `ApplyMsg`
+            continue
         if series and _follows(series[-1][-1], note):
             series[-1].append(note)
         elif note.kind != "boot" or note.value > 1:
@@ -270,7 +272,7 @@ def _applied(scene: Scene, server: str) -> str:
 
 
 def _follows(earlier: Note, later: Note) -> bool:
-    are_commands = earlier.kind == later.kind == "apply" and type(earlier.value) is int
+    are_commands = earlier.kind == later.kind == "apply"
     return are_commands and later.value == earlier.value + 1
 
 

@@ -153,7 +153,7 @@ def test_acquiring_ones_own_lock_is_reported_at_once(run: Run) -> None:
     )
     assert outcome.kinds == ["deadlock"]
     report = outcome.reports[0]
-    assert report.text == "thread ticker acquires Raft.mu, which it holds already"
+    assert report.text == "thread ticker already holds Raft.mu, and acquires it again"
     assert report.site == "raft/__init__.py:10"
     assert report.at < SECOND // 1000
     assert "ticker waits for Raft.mu, held by ticker" in report.detail
