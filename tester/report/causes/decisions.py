@@ -4,6 +4,7 @@ The event that breaks a rule usually only announces an earlier decision, often o
 
     a message as leader or candidate  <--  the write of the role, or of the term
     an applied entry                  <--  the write of the commit index, or of that entry
+    an entry applied out of order     <--  the delivery that overtook it, or the start of the thread that delivers it
     a lost or changed entry           <--  the last write of the log
     an applied snapshot               <--  the writes that installed it, and that made it
     a wait that never ends            <--  the write that should have ended it, or the handling of its log entry
@@ -24,7 +25,7 @@ from tester.judge.trace.run_elements import Message
 from tester.report.case import Case
 from tester.report.causes.chain import Finding
 from tester.report.causes.comparisons.source_facts import attribute_of
-from tester.report.causes.dependencies import Dependencies
+from tester.report.causes.dependencies import NO_VALUE, Dependencies, Edge, Question
 from tester.report.causes.guards import guards_of, last_whole_iteration
 from tester.report.causes.service_reactions import handling_of_index
 from tester.report.causes.steps import Step
@@ -52,14 +53,40 @@ class Decisions:
             return [latest and _last_write(latest, self._names[Variable.TERM])]
         if verdict.breaks(SAME_COMMAND):
             return [self._write_of_the_entry(action), self._commit(action)]
-        if verdict.breaks(IN_ORDER):  # the applying thread decides the order itself
-            return [action, _loose_hand_over(action), self._commit(action)]
+        if verdict.breaks(IN_ORDER):
+            return self._of_the_order(action)
         variable = self._run.topic.variable
         if variable is Variable.COMMIT:
             return [self._commit(action)]
         if variable is Variable.SNAPSHOT:
             return self._of_a_snapshot(action)
         return [_last_write(action, self._names[variable])] if variable else []
+
+    def _of_the_order(self, action: Step) -> list[Step | None]:
+        """Returns the steps that have put a server's deliveries out of order. `action` made the blamed message."""
+        if (early := self._overtaking_delivery(action)) is not None:
+            later_steps = early.frame.steps[early.number : early.number + _FARTHEST]
+            hand_over = next(filter(_makes_a_thread, later_steps), None)
+            return [early, action, hand_over or self._start_of_the_thread(early)]
+        return [action, _loose_hand_over(action) or self._start_of_the_thread(action) or self._commit(action)]
+
+    def _overtaking_delivery(self, action: Step) -> Step | None:
+        """If another thread's message has taken the service past the verdict's entry, returns the step that made it."""
+        notes = self._run.notes(action.of.trail.host, "boot", "apply", "snapshot")
+        earlier_notes = (note for note in notes if note.order < self._verdict.blamed_event)
+        previous = max(earlier_notes, key=lambda note: note.order, default=None)
+        if previous is None or previous.kind == "boot" or previous.value < (self._verdict.index or 0):
+            return None
+        origin = self._origins.get(previous.order)
+        if origin is None:
+            return None
+        maker = self._graph.step_of(origin) or self._graph.starter_of(origin)
+        return maker if maker is not None and maker.frame.thread != action.frame.thread else None
+
+    def _start_of_the_thread(self, step: Step) -> Step | None:
+        """Returns the step that started the thread of `step`, unless the server has had that thread from its start."""
+        starters = self._graph.of(Question(step.callers()[-1], NO_VALUE)).get(Edge.CALLER, ())
+        return next((starter.step for starter in starters if not starter.step.is_in_constructor), None)
 
     def _of_a_snapshot(self, action: Step) -> list[Step | None]:
         """Returns the writes with which the server installed the snapshot, and those with which its leader got it."""
@@ -143,7 +170,12 @@ def _loose_hand_over(action: Step) -> Step | None:
     """
     loop = action.callers()[-1]
     earlier = reversed(loop.frame.steps[max(loop.number - _FARTHEST, 0) : loop.number])
-    return next((step for step in earlier if step.has_raised or "Thread" in step.code.calls), None)
+    return next((step for step in earlier if step.has_raised or _makes_a_thread(step)), None)
+
+
+def _makes_a_thread(step: Step) -> bool:
+    """Whether `step` makes a thread, itself or through a helper such as `spawn`."""
+    return "Thread" in step.code.calls or any(_makes_a_thread(inner) for call in step.callees for inner in call.steps)
 
 
 def _registration(wait: Step) -> Iterator[Step]:
