@@ -69,8 +69,9 @@ def with_code_of(risk: Verdict, case: Case, causes: Causes, recorder: Recorder) 
     chain, brief_chain = list(causes.chain), list(causes.brief_chain)
     chain[place:place] = (whole for whole, _ in new)
     brief_chain[place:place] = (brief._replace(failing_site="") for _, brief in new)  # the run went on
-    if new and place == 0:  # the last writes belong to the first call
-        causes = causes._replace(last_writes=earlier.last_writes if chain[0] is earlier.chain[0] else ())
+    # The last writes of the risk belong to all of its calls, so they fit only if the report shows all of them.
+    if new and place == 0 and len(earlier.brief_chain) <= _MOST_CALLS:
+        causes = causes._replace(last_writes=earlier.last_writes)
     return causes._replace(
         chain=chain,
         brief_chain=brief_chain,

@@ -7,6 +7,7 @@ import shutil
 
 import pytest
 
+from tester.instructor.planted_changes import ChangedSolution, Replacement
 from tester.report.failures.short_report import short_report
 from tests.harness.audit.failures import failure_of
 from tests.harness.conftest import ROOT
@@ -78,6 +79,75 @@ def test_the_condition_with_which_a_loop_skips_an_entry_is_shown(report, go_shap
     loop = "for at, entry in enumerate(entries, place):", "if at < len(self.log):", " continue", "self.log += [entry]"
     solution = go_shaped("self.log = self.log[:place] + entries", f"\n{' ' * 24}".join(loop))
     assert loop[1] in rows(report(solution, "test_rejoin").causes.brief_chain[0])
+
+
+INSTALLS = "self.snap = args.data\n            self.persist()\n"
+SNAPSHOT = "ApplyMsg(False, None, 0, True, args.data, index, args.last_included_term)"
+EARLY_DELIVERIES = {
+    "by the handler": f"self.apply_ch.put({SNAPSHOT})",
+    "by a thread": f"threading.Thread(target=self.apply_ch.put, args=[{SNAPSHOT}]).start()",
+    "by a closure": f"threading.Thread(target=lambda: self.apply_ch.put({SNAPSHOT})).start()",
+}
+
+
+@pytest.mark.parametrize("delivery", EARLY_DELIVERIES.values(), ids=EARLY_DELIVERIES)
+def test_a_snapshot_that_overtakes_a_command_is_shown(report, go_shaped, delivery):
+    solution = go_shaped(INSTALLS, f"{INSTALLS}            self.last_applied = index\n            {delivery}\n")
+    found = report(solution, "test_snapshot_install")
+    assert found.verdict.rule == "in-order"
+    assert delivery in rows(found.causes.brief_chain[0])
+
+
+SPAWNS = """self.spawn(self.deliver, msg)
+
+    def spawn(self, target, *args):
+        threading.Thread(target=target, args=args).start()
+
+    def deliver(self, msg):
+        time.sleep(0.3 if msg.command_index == 1 else 0)
+        self.apply_ch.put(msg)
+"""
+
+
+def test_a_thread_for_each_delivery_is_shown_with_the_line_that_starts_it(report, go_shaped):
+    found = report(go_shaped("self.apply_ch.put(msg)\n", SPAWNS), "test_concurrent_starts")
+    assert found.verdict.rule == "in-order"
+    assert "self.spawn(self.deliver, msg)" in rows(*found.causes.brief_chain)
+
+
+def test_an_empty_message_does_not_count_as_applied(report, go_shaped):
+    solution = go_shaped("self.apply_ch.put(msg)", "[self.apply_ch.put(each) for each in (msg, ApplyMsg(), msg)]")
+    text = " ".join(short_report(report(solution, "test_basic_agree"), place="").split())
+    assert "applied index 1, then applied index 1" in text
+
+
+def test_a_value_from_a_message_is_followed_to_the_line_of_the_sender_that_made_it(report, go_shaped):
+    solution = go_shaped(INSTALLS, f"{INSTALLS}            self.last_applied = index + 1\n")
+    found = report(solution, "test_snapshot_install")
+    others = [write.line.text for write in found.causes.last_writes if write.host != found.verdict.hosts[0]]
+    assert "entries = self.log[prev + 1 - self.snap_index :]" in others
+
+
+def test_a_server_that_has_sent_nothing_shows_its_last_comparison(report, go_shaped):
+    change = "self.election_at = time.monotonic()", "self.election_at = time.time()"
+    causes = report(go_shaped(*change), "test_idle").causes
+    assert "time.monotonic() >= self.election_at" in rows(*causes.brief_chain)
+    assert [write.line.text.startswith(change[1]) for write in causes.last_writes] == [True]
+
+
+def test_a_starved_thread_has_only_the_waiting_time_of_the_verdict(report, go_shaped):
+    found = report(go_shaped("self.news.wait()", "time.sleep(0.07)"), "test_initial_election")
+    assert found.verdict.rule == "no-deadlock"
+    assert not found.causes.findings
+
+
+def test_a_request_that_a_loop_sends_to_all_servers_is_not_said_to_be_for_one(report, tmp_path):
+    forgets_its_vote = Replacement("raft/raft.py", "        self.voted_for = self.me\n", "")
+    solution = ChangedSolution("changed", ROOT, "a-thread-a-call", [forgets_its_vote]).write(tmp_path)
+    calls = report(solution, "test_many_elections").causes.brief_chain
+    [election] = [call for call in calls if call.name == "start_election"]
+    assert "for i in range(len(self.peers)): → i=" in rows(election)
+    assert election.text == "builds a request to 6 servers"
 
 
 def test_a_wait_shows_the_write_that_did_not_wake_it(report, go_shaped):

@@ -152,6 +152,117 @@ def test_the_last_write_of_each_field_that_no_call_shows_has_a_row_below_the_cal
     assert section.startswith("Last writes")
 
 
+BOARD = """\
+import threading, time
+
+class Server:
+    def __init__(self):
+        self.marks, self.level = [], 0
+
+    def reset(self):
+        self.marks = [0] * 3
+
+    def mark(self):
+        self.marks[1] = 7
+
+    def lift(self):
+        self.level = len(self.marks) + len("a long statement, whose mistake is at its very end") + len(self.marks) - 99
+
+    def lower(self):
+        self.level = -1
+
+    def hum(self):
+        self.noise = 1
+
+    def ring(self):
+        self.echo = 1
+
+    def ask(self):
+        return self.noise + self.echo + (self.marks[1] or self.level)
+
+    def ask_slowly(self):
+        level = self.level
+        threading.Timer(1, self.lower).start()
+        time.sleep(2)
+        return self.noise + self.echo + level
+"""
+OTHER_WRITERS = "hum", "ring"
+"""These two become the report's numbered calls, so that earlier writes are left for the section `Last writes`."""
+
+
+def last_writes(causes):
+    return [write.line.text for write in causes.last_writes]
+
+
+def test_the_assignment_of_a_list_is_no_last_write_once_the_item_that_was_read_has_changed(causes):
+    assert "self.marks = [0] * 3" in last_writes(causes(BOARD, "reset", "lift", *OTHER_WRITERS, "ask"))
+    assert last_writes(causes(BOARD, "reset", "mark", *OTHER_WRITERS, "ask")) == ["self.marks[1] = 7"]
+
+
+@pytest.mark.parametrize(("delay", "count"), [(1, 0), (9, 1)], ids=["during the call", "after the call"])
+def test_a_value_that_was_replaced_while_the_call_ran_is_no_last_write(causes, delay, count):
+    source = BOARD.replace("Timer(1,", f"Timer({delay},")
+    assert len(causes(source, "lift", *OTHER_WRITERS, "ask_slowly").last_writes) == count
+
+
+def test_a_long_last_write_is_wrapped_instead_of_being_cut_off(tmp_path):
+    report = report_of(WrongAnswer("reset", "lift", *OTHER_WRITERS, "ask"), "desk", BOARD, tmp_path)
+    section = short_report(report, place="", columns=80).partition("Last writes")[2].partition("\n\n")[0]
+    assert "- 99" in section
+    assert max(map(len, section.splitlines())) <= 80
+
+
+TIDY = """\
+import contextlib
+
+class Visit:
+    def __enter__(self):
+        self.is_open = True
+
+    def __exit__(self, *error):
+        self.is_open = False
+
+class Server:
+    def __init__(self):
+        self.stock = self.visits = 0
+
+    def spoil(self):
+        self.stock = -1
+
+    def leave(self):
+        self.visits += 1
+
+    @contextlib.contextmanager
+    def visit(self):
+        yield
+        self.visits += 1
+
+    def ask(self):
+        {begin}
+            return self.stock
+        {end}
+
+    def ask_a_helper(self):
+        stock = self.ask()
+        return stock * 2
+"""
+CLEAN_UPS = {
+    "finally": ("try:", "finally:\n            self.visits += 1"),
+    "a helper in finally": ("try:", "finally:\n            self.leave()"),
+    "__exit__": ("with Visit():", ""),
+    "a generator": ("with self.visit():", ""),
+}
+
+
+@pytest.mark.parametrize(("begin", "end"), CLEAN_UPS.values(), ids=CLEAN_UPS)
+def test_a_result_comes_from_the_return_and_not_from_the_clean_up_after_it(causes, begin, end):
+    source = TIDY.format(begin=begin, end=end)
+    asking, spoiling = causes(source, "spoil", "ask").brief_chain
+    assert asking.lines[asking.place_of(asking.event_site)].text.strip() == "return self.stock"
+    assert spoiling.name == "spoil"
+    assert "spoil" in names(causes(source, "spoil", "ask_a_helper").brief_chain)
+
+
 def test_a_plain_first_value_is_no_last_write(causes):
     assert not causes(DESK, "ask").last_writes
 
