@@ -35,6 +35,6 @@ def test_a_verdict_names_the_cause(tmp_path, mutant, test, rule):
 
 def test_a_history_that_is_wrong_since_a_restore_names_the_snapshot(tmp_path):
     solution = plant_mutant("restore-keeps-what-it-has", tmp_path)
-    error = attempt("test_snapshot_recover_many_clients", 2, solution=solution)
-    assert_breaks(Verdict.of(error), LINEARIZABLE, "c16", "c1", 0, 4, index=83, call="get")
+    error = attempt("test_snapshot_recover_many_clients", 16, solution=solution)
+    assert_breaks(Verdict.of(error), LINEARIZABLE, "c11", "c19", 0, 4, index=67, call="get")
     golden(str(error))
