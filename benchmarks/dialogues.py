@@ -19,11 +19,11 @@ from typing import Annotated
 import typer
 
 from tester.clusters.run import Options
-from tester.instructor import correct_designs, mutants
-from tester.instructor.planted_changes import Planted
-from tester.judge.trace.source_lines import SourceLines
-from tester.tools.dialogues.command import RAFT_PARTS, RUNS
-from tester.tools.dialogues.search import Finding, Search
+from tester.commands.dialogues.command import RAFT_PARTS, RUNS
+from tester.commands.dialogues.search import Finding, Search
+from tester.instructor.samples import correct_designs, mutants
+from tester.instructor.samples.planted_changes import Planted
+from tester.trace.source_lines import SourceLines
 from tests.tools.matrix.report_figures import faulty_lines
 
 ROOT = Path(__file__).parent.parent

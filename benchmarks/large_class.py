@@ -13,14 +13,14 @@ from pathlib import Path
 from tempfile import TemporaryDirectory
 from unittest import mock
 
-from tester.instructor import grade
-from tester.instructor.term.facts import Facts, stored_course
-from tester.instructor.term.migrate import open_grading
-from tester.instructor.term.points import Points, derive
+from tester.instructor.grade import command as grade
+from tester.instructor.roster.facts import Facts, stored_course
+from tester.instructor.roster.migrate import open_grading
+from tester.instructor.roster.points import Points, derive
 from tester.parts import PARTS
-from tests.harness.tester.instructor.term.course_systems import Assignment, Canvas, Person, Sent, table, time_of
-from tests.harness.tester.instructor.term.plain_term import DAY
-from tests.harness.tester.instructor.term.quick_commands import FULL, PARTIAL, QuickCourse, stand_ins
+from tests.harness.tester.instructor.roster.course_systems import Assignment, Canvas, Person, Sent, table, time_of
+from tests.harness.tester.instructor.roster.plain_term import DAY
+from tests.harness.tester.instructor.roster.quick_commands import FULL, PARTIAL, QuickCourse, stand_ins
 
 SIZES = 200, 2000
 GRADED = [*PARTS][:14]

@@ -27,7 +27,7 @@ from pathlib import Path
 
 import msgspec
 
-from tester.instructor import mutants
+from tester.instructor.samples import mutants
 from tests.harness.rebuilt_reports import RebuiltReport, case_of_mutant
 from tests.harness.saved_failures import ROOT, saved_failure
 from tests.tools.matrix.report_figures import figures_of

@@ -35,8 +35,8 @@ from pathlib import Path
 from typing import Any, Protocol
 
 from benchmarks.ports import free_ports
-from kvraft.bench.machine import fsync_times
 from kvraft.load import Histogram, Load, run
+from kvraft.service.bench.machine import fsync_times
 from kvraft.service.process.cluster import node_processes
 
 NAMES = ("kvraft", "etcd", "kvraft-shared", "pysyncobj", "pysyncobj-fsync")

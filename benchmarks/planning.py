@@ -11,11 +11,11 @@ import sys
 from pathlib import Path
 from tempfile import TemporaryDirectory
 
-from tester.course.rules.grading_options import graded_here
-from tester.course.runs.jobs_and_outcomes import Job, Status
-from tester.course.runs.worker import answer_of
-from tester.instructor.mutants import checkout
-from tester.instructor.planted_changes import ChangedSolution, Replacement
+from tester.course.grading.jobs_and_outcomes import Job, Status
+from tester.course.grading.worker import answer_of
+from tester.course.settings.grading_options import graded_here
+from tester.instructor.samples.mutants import checkout
+from tester.instructor.samples.planted_changes import ChangedSolution, Replacement
 from tester.parts import PARTS, packages_of
 
 POLLS = Replacement("raft/raft.py", "self.apply_cond.wait()", "self.mu.release(); time.sleep(0.01); self.mu.acquire()")

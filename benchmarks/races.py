@@ -18,7 +18,7 @@ from tester.engine.attempt import execute
 from tester.engine.graded import graded_tests
 from tester.engine.result import Result
 from tester.engine.run_spec import RunSpec
-from tester.instructor.correct_designs import load_all
+from tester.instructor.samples.correct_designs import load_all
 from tester.judge.data_races import describe
 from tester.parts import PARTS
 

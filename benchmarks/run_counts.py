@@ -16,11 +16,11 @@ from pathlib import Path
 from rich.console import Console
 
 from tester.clusters.run import Options
-from tester.course.rules.grading_options import graded_here
-from tester.course.rules.run_counts import FEW_RUNS, FULL_RUNS, run_count
+from tester.course.settings.grading_options import graded_here
+from tester.course.settings.run_counts import FEW_RUNS, FULL_RUNS, run_count
 from tester.engine.interrupts import STOPPED
-from tester.instructor import mutants
-from tester.instructor.mutants import Mutant
+from tester.instructor.samples import mutants
+from tester.instructor.samples.mutants import Mutant
 from tests.tools.matrix.kept_results import Known, Results
 from tests.tools.matrix.mutant_result import MutantResult
 from tests.tools.matrix.planned_runs import PlannedRuns, key_of, keys_of_tests

@@ -32,9 +32,9 @@ from pathlib import Path
 from typing import Any
 
 from benchmarks.ports import free_ports
-from kvraft.bench.machine import cpu_seconds, memory_bytes
 from kvraft.load import Histogram, Load, Recorded, Second, run
 from kvraft.service import AsyncClient, Unavailable
+from kvraft.service.bench.machine import cpu_seconds, memory_bytes
 from kvraft.service.process.signals import wait_or_kill
 
 MODES = ("log", "index", "lease")

@@ -19,10 +19,10 @@ from tempfile import TemporaryDirectory
 from benchmarks.against_commit import ROOT, unpack
 from benchmarks.service_load import Cluster, leader_of, status_when
 from kvraft.load import Load, run
-from kvraft.scenarios.recording import Recording
-from kvraft.scenarios.verdict import check
 from kvraft.service import AsyncClient
 from kvraft.service.client.backup_file import Key, read_backup
+from kvraft.service.scenarios.recording import Recording
+from kvraft.service.scenarios.verdict import check
 
 LOAD = Load(clients=8, keys=40, contended=True, read_share=0.5, value_bytes=1000, rate=300, warm_up=0, seconds=600)
 OPTIONS = ("--snapshot-bytes", "200000", "--election", "1-2")

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from pathlib import Path
 
-from tester.instructor.planted_changes import CORRECT, ChangedSolution
+from tester.instructor.samples.planted_changes import CORRECT, ChangedSolution
 from tester.instructor.similar.similar_code import Comparison, Work, pairs_in, skeleton_and_reference
 
 ROOT = Path(__file__).parent.parent

@@ -7,7 +7,7 @@ from collections.abc import Collection, Mapping, Sequence
 from fnmatch import fnmatchcase
 from typing import NamedTuple
 
-from tester.instructor.printing.menu import GUIDE, students_menu
+from tester.instructor.release.handouts.menu import GUIDE, students_menu
 
 __all__ = ["SECTIONS", "Branch", "branches", "with_toctree"]
 

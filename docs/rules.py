@@ -24,15 +24,15 @@ SECTIONS = {
     "Raft: committing and applying": ("tester.judge.commitment", "tester.judge.applied_commands"),
     "Raft: persistence": ("tester.judge.saved_first", "tester.judge.recoverable"),
     "Raft: progress": ("tester.judge.progress", "tester.judge.convergence", "tester.clusters.storm.calm"),
-    "Raft: rules that only dialogues check": ("tester.tools.dialogues.model",),
+    "Raft: rules that only dialogues check": ("tester.commands.dialogues.model",),
     "Clerks and key/value stores": (
         "tester.clusters.clerks",
         "tester.judge.clerk_rules",
         "tester.judge.linearizability",
     ),
     "Shards": ("tester.judge.shard_rules",),
-    "Rules that individual tests check": ("tester.clusters.subjects", "tester.judge.graded_rules"),
-    "Other failures": ("labrpc.base.verdict", "tester.course.runs.run_jobs", "tester.judge.old_verdicts"),
+    "Rules that individual tests check": ("tester.clusters.about", "tester.judge.graded_rules"),
+    "Other failures": ("labrpc.base.verdict", "tester.course.grading.run_jobs", "tester.judge.old_verdicts"),
 }
 """Heading -> the modules that declare its rules."""
 

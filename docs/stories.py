@@ -33,16 +33,16 @@ from labrpc.errors import UsageError
 from tester.clusters.run import Options, Run
 from tester.engine.attempt import Attempt, attempt
 from tester.engine.graded import GradedTest, graded_test, tests_in
-from tester.instructor import mutants
-from tester.report.failures.evidence import Evidence
-from tester.report.failures.report import Report
-from tester.report.failures.report_sections import story_lines
-from tester.report.failures.second_run import second_run
-from tester.report.failures.short_report import short_report
+from tester.engine.shrinking.delta_debugging import parse_budget
+from tester.engine.shrinking.run import shrink_run
+from tester.instructor.samples import mutants
+from tester.report.compose.evidence import Evidence
+from tester.report.compose.report import Report
+from tester.report.compose.report_sections import story_lines
+from tester.report.compose.second_run import second_run
+from tester.report.compose.short_report import short_report
+from tester.report.drawings.sequence_diagram import listing_lines
 from tester.report.story.listing import listing_of
-from tester.report.timeline.sequence_diagram import listing_lines
-from tester.tools.shrink.delta_debugging import parse_budget
-from tester.tools.shrink.run import shrink_run
 from tests.tools.terminal_svg import svg
 
 __all__ = ["DOCS", "WIDTH", "Story", "load_stories", "made_files", "plant", "test_of"]

@@ -23,11 +23,11 @@ from labrpc.errors import HarnessError
 from tester.clusters.run import Options, Run
 from tester.engine.attempt import Attempt, attempt
 from tester.engine.graded import graded_test
-from tester.instructor import mutants
-from tester.report.failures.evidence import Evidence
-from tester.report.failures.folder import write_run
-from tester.report.failures.report import Report
-from tester.tools.shrink.shrunk_run_file import ShrunkRun
+from tester.engine.shrinking.shrunk_run_file import ShrunkRun
+from tester.instructor.samples import mutants
+from tester.report.compose.evidence import Evidence
+from tester.report.compose.report import Report
+from tester.report.saved.folder import write_run
 from tests.tools.gallery.entries import load_entries
 
 __all__ = ["GALLERY", "names", "write"]

@@ -1,6 +1,6 @@
 """`python -m kvraft`: the `kvraft` command."""
 
-from kvraft.cli import main
+from kvraft.service.cli import main
 
 if __name__ == "__main__":
     main()

@@ -21,8 +21,7 @@ from types import ModuleType
 
 import pytest
 
-from raftlab import PATH_OPTIONS, lab_above, use_lab
-from raftlab.labs import INSTALLED
+from raftlab.labs import INSTALLED, PATH_OPTIONS, lab_above, use_lab
 from raftlab.leftovers import leftovers_in
 from raftlab.plain_imports import import_lab_plainly
 from raftlab.settings import HAS_OWN_SERVERS_ONLY, add_settings

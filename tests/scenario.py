@@ -2,8 +2,8 @@
 
 import pytest
 
-from tester.tools.scenario.settings import OFFERED, Settings
-from tester.tools.scenario.stage import Stage
+from tester.commands.scenario.settings import OFFERED, Settings
+from tester.commands.scenario.stage import Stage
 
 
 def pytest_generate_tests(metafunc):

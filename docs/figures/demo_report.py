@@ -16,7 +16,7 @@ from rich.text import Text
 
 from tester.engine.graded import graded_test
 from tester.engine.pytest_command import start_pytest
-from tester.instructor import mutants
+from tester.instructor.samples import mutants
 from tests.tools.matrix.report_figures import COLUMNS, printed_report
 from tests.tools.terminal_svg import svg
 

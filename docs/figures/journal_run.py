@@ -17,11 +17,11 @@ from labrpc.base.host_names import group_of, host_title
 from labrpc.wire.codec import EnumRecord
 from tester.clusters.cluster import Cluster
 from tester.clusters.run import Options, Run
-from tester.judge.trace.journal_reader import read
-from tester.judge.trace.run_elements import Message, RunTrace
 from tester.report.story import wording
 from tester.report.story.events import Kind, Story, StoryEvent
 from tester.report.story.lanes import LaneStates
+from tester.trace.journal_reader import read
+from tester.trace.run_elements import Message, RunTrace
 
 __all__ = ["JournalRun", "play_on"]
 

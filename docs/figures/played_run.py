@@ -17,17 +17,17 @@ from tempfile import TemporaryDirectory
 from labrpc.base.host_names import host_title
 from labrpc.base.verdict import Verdict
 from tester.clusters.run import Options, Plan, Run, Stretch
-from tester.instructor import mutants
-from tester.judge.trace.journal_reader import read
-from tester.judge.trace.run_elements import RunTrace
+from tester.engine.plays.opening import new_story
+from tester.engine.plays.story import Story as Steps
+from tester.instructor.samples import mutants
 from tester.report.state.reader import read_states
 from tester.report.state.server_states import add_recording
 from tester.report.story import listing, wording
 from tester.report.story.events import ARROWS, Kind, Story, StoryEvent, in_order
 from tester.report.story.labels import Detail
 from tester.report.story.lanes import LaneStates
-from tester.tools.play.opening import new_story
-from tester.tools.play.story import Story as Steps
+from tester.trace.journal_reader import read
+from tester.trace.run_elements import RunTrace
 
 __all__ = ["PlayedRun", "Steps", "play"]
 

@@ -16,8 +16,8 @@ import pytest
 from rich.text import Text
 
 from tester.cli import app
-from tester.scenario import screen
-from tester.tools.scenario import command
+from tester.commands.scenario import command
+from tester.load import screen
 from tests.tools.terminal_svg import svg
 
 __all__ = ["FILE", "picture"]

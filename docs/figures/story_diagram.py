@@ -15,8 +15,8 @@ from drawing import WIDEST, Drawing, text_width, wrapped
 from journal_run import JournalRun
 from played_run import PlayedRun
 
+from tester.report.drawings.diagram_layout import FAILED, Layout, Row
 from tester.report.story.events import Kind, Shape, StoryEvent
-from tester.report.timeline.diagram_layout import FAILED, Layout, Row
 
 __all__ = ["Holdings", "Remark", "draw_story"]
 

@@ -5,7 +5,7 @@ from collections.abc import Sequence
 from drawing import WIDEST, Drawing
 
 from tester.porcupine import CheckResult, KvInput, KvOutput, Operation, check_operations_verbose, kv_model
-from tester.report.timeline.diagram_layout import FAILED
+from tester.report.drawings.diagram_layout import FAILED
 
 __all__ = ["draw"]
 

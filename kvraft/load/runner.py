@@ -12,10 +12,10 @@ from collections.abc import Callable, Mapping, Sequence
 from pathlib import Path
 from typing import Any
 
-from kvraft.grpc_environment import grpc_environment
 from kvraft.load.frames import Ended, Failed, Go, Order, Ready, SecondPart, Stop, decode_frame, encode_frame
 from kvraft.load.load import Load
 from kvraft.load.result import Kind, Recorded, Result, Second
+from kvraft.service.grpc_environment import grpc_environment
 from kvraft.service.process.signals import wait_or_kill
 from labrpc.base.child_processes import start_python
 from labrpc.base.histogram import merged

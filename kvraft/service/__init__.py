@@ -21,8 +21,8 @@ extends `Raft`. A `Node` does not need gRPC, and runs on any `Transport`.
 import importlib
 from typing import TYPE_CHECKING, Any
 
-from kvraft.grpc_environment import import_grpc_quietly
 from kvraft.service.consensus.events import Listener
+from kvraft.service.grpc_environment import import_grpc_quietly
 from kvraft.service.node import Node, Operation, Transport
 from kvraft.service.node.settings import Limits, Settings, Tls
 

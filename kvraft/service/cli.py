@@ -11,7 +11,7 @@ from typing import Annotated
 
 import typer
 
-from kvraft.grpc_environment import grpc_environment
+from kvraft.service.grpc_environment import grpc_environment
 from labrpc.base.command_help import PlainFlagsGroup
 from labrpc.base.lab_version import version_line
 
@@ -64,11 +64,11 @@ def make_app(first_argument: str = "") -> typer.Typer:
 
         admin_commands.register(app)
     if wants_all or first_argument == "bench":
-        from kvraft.bench import command as bench
+        from kvraft.service.bench import command as bench
 
         bench.register(app)
     if wants_all or first_argument == "scenario":
-        from kvraft.scenarios import commands as scenarios
+        from kvraft.service.scenarios import commands as scenarios
 
         scenarios.register(app)
     return app

@@ -18,7 +18,7 @@ from itertools import islice
 from typing import Any, NamedTuple
 
 from labrpc.base import generated_code
-from labrpc.hosts.code.dataclasses import shared_module
+from labrpc.machine.dataclasses import shared_module
 from labrpc.wire.codec import reader_code
 
 __all__ = ["Shape", "code_for", "shapes_in"]

@@ -23,10 +23,10 @@ import ast
 from collections.abc import Iterator
 from typing import Any, TypeGuard
 
-from labrpc.hosts.code.local_flow import DEFINITIONS, blocks_of, statements_in
-from labrpc.hosts.code.output_only import OutputOnly, output_only_in
-from labrpc.hosts.code.shared_variables import shared_uses
-from labrpc.hosts.code.statement_effects import effects_in
+from labrpc.compiler.local_flow import DEFINITIONS, blocks_of, statements_in
+from labrpc.compiler.output_only import OutputOnly, output_only_in
+from labrpc.compiler.shared_variables import shared_uses
+from labrpc.compiler.statement_effects import effects_in
 
 __all__ = ["call_node", "instrument", "makes_output", "order_sets", "order_targets"]
 

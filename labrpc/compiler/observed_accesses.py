@@ -1,4 +1,4 @@
-"""The AST pass that reports each access to shared memory to the host's observer; see `labrpc.virtual.observer`.
+"""The AST pass that reports each access to shared memory to the host's observer; see `labrpc.machine.observer`.
 
     self.term              __reads__(self, "term", site).term
     self.term = 3          __writes__(self, "term", site).term = 3
@@ -25,7 +25,7 @@ import ast
 from collections.abc import Callable, Iterable, Iterator
 from typing import Any, TypeVar
 
-from labrpc.hosts.code.access_sites import (
+from labrpc.compiler.access_sites import (
     CONSTRUCTORS,
     IN_PLACE,
     INITIALIZES,
@@ -35,8 +35,8 @@ from labrpc.hosts.code.access_sites import (
     marked_lines,
     text_of,
 )
-from labrpc.hosts.code.instrument import call_node
-from labrpc.hosts.code.shared_variables import possibly_shared_uses
+from labrpc.compiler.instrument import call_node
+from labrpc.compiler.shared_variables import possibly_shared_uses
 
 __all__ = ["UNOBSERVED", "observe_accesses"]
 

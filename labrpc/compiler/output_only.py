@@ -19,7 +19,7 @@ from collections import defaultdict
 from collections.abc import Hashable, Iterable, Mapping, Sequence
 from typing import NamedTuple
 
-from labrpc.hosts.code.statement_effects import (
+from labrpc.compiler.statement_effects import (
     ACTS,
     CLASS,
     DATA,
@@ -30,7 +30,7 @@ from labrpc.hosts.code.statement_effects import (
     Effects,
     FileEffects,
 )
-from labrpc.hosts.code.variable_names import LIBRARY, SELF, is_local, last_name
+from labrpc.compiler.variable_names import LIBRARY, SELF, is_local, last_name
 
 __all__ = ["OutputOnly", "output_only_in"]
 

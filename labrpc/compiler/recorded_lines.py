@@ -18,8 +18,8 @@ from __future__ import annotations
 import ast
 from collections.abc import Iterator
 
-from labrpc.hosts.code.instrument import call_node, makes_output
-from labrpc.hosts.code.local_flow import blocks_of, header_of
+from labrpc.compiler.instrument import call_node, makes_output
+from labrpc.compiler.local_flow import blocks_of, header_of
 
 __all__ = ["CHANGING_METHODS", "ENTER", "LEAVE", "key_of", "record_lines", "site_of"]
 

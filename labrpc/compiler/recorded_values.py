@@ -19,8 +19,8 @@ from __future__ import annotations
 import ast
 from collections.abc import Iterable, Iterator
 
-from labrpc.hosts.code.instrument import call_node, makes_output
-from labrpc.hosts.code.recorded_lines import ENTER, key_of
+from labrpc.compiler.instrument import call_node, makes_output
+from labrpc.compiler.recorded_lines import ENTER, key_of
 
 __all__ = ["DECISION", "RESULT", "condition_of", "label_of", "operands_of", "record_values"]
 

@@ -10,7 +10,7 @@ from collections.abc import Iterator
 
 from msgspec import Struct
 
-from labrpc.hosts.code.local_flow import (
+from labrpc.compiler.local_flow import (
     DEFINITIONS,
     assigned_by,
     blocks_of,
@@ -18,7 +18,7 @@ from labrpc.hosts.code.local_flow import (
     reaching_assignments,
     statements_in,
 )
-from labrpc.hosts.code.variable_names import LIBRARY, SELF, Scope, last_name
+from labrpc.compiler.variable_names import LIBRARY, SELF, Scope, last_name
 
 __all__ = ["ACTS", "CLASS", "DATA", "NESTED_DATA", "RAISES", "RETURNS", "Call", "Effects", "FileEffects", "effects_in"]
 

@@ -11,7 +11,7 @@ from __future__ import annotations
 import ast
 import sys
 
-from labrpc.hosts.code.local_flow import assigned_by, statements_in
+from labrpc.compiler.local_flow import assigned_by, statements_in
 
 __all__ = ["LIBRARY", "SELF", "Scope", "is_local", "last_name"]
 

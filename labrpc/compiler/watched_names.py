@@ -12,7 +12,7 @@ from __future__ import annotations
 import ast
 from collections.abc import Iterator
 
-from labrpc.hosts.code.instrument import call_node
+from labrpc.compiler.instrument import call_node
 
 __all__ = ["SPELLINGS", "VARIABLES", "watch_assignments"]
 

@@ -8,7 +8,7 @@ that host's child reads, so no child can find another's in memory. The fork serv
 Ctrl-C does not reach it. When the supervisor's end of the control socket closes, for whatever reason, the fork server
 kills all children, removes the folders passed to `remove_at_end`, and exits. `ForkServer` is the supervisor's handle.
 
-In a sandbox (see `labrpc.hosts.sandbox`) the fork server sees only the files it needs, and has its own pid namespace.
+In a sandbox (see `labrpc.sandbox`) the fork server sees only the files it needs, and has its own pid namespace.
 Its children give up all further rights before they read their file.
 """
 
@@ -32,9 +32,9 @@ import msgspec
 
 import labrpc
 from labrpc.errors import HarnessError, UsageError
-from labrpc.hosts.code.loader import packed_library
-from labrpc.hosts.sandbox import bubblewrap
-from labrpc.hosts.sandbox.confinement import PROTECTIONS
+from labrpc.hosts.loader import packed_library
+from labrpc.sandbox import bubblewrap
+from labrpc.sandbox.confinement import PROTECTIONS
 from labrpc.wire.frames import HostSettings
 from labrpc.wire.socket_messages import receive, send
 

@@ -27,11 +27,11 @@ from labrpc.base.public_names import known_as
 from labrpc.base.random_streams import Streams
 from labrpc.base.thread_names import CALL, called_method, is_of_the_lab, thread_title
 from labrpc.errors import HarnessError, UsageError
-from labrpc.hosts.coroutines import call_on_thread, run_on_loop
-from labrpc.hosts.sandbox import audit_hook
 from labrpc.hosts.server_api import Handler, handlers_of, service_name, undecorated
-from labrpc.hosts.thread_makers import makers_of
-from labrpc.hosts.thread_states import ThreadState, described
+from labrpc.machine.coroutines import call_on_thread, run_on_loop
+from labrpc.machine.thread_makers import makers_of
+from labrpc.machine.thread_states import ThreadState, described
+from labrpc.sandbox import audit_hook
 from labrpc.storage.file_system.folder import Folder
 from labrpc.wire import frames
 from labrpc.wire.codec import CodecError, Registry, decode, encode

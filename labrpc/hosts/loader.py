@@ -27,19 +27,19 @@ from typing import TYPE_CHECKING, Any
 
 import labrpc
 from labrpc.base import python_internals
-from labrpc.hosts.code import dataclasses, stdlib
-from labrpc.hosts.code.allowed_modules import ALLOWED, FOR_PROJECTS, NETWORK, OVERLAYS, PRIVATE, REFUSED
-from labrpc.hosts.code.bundle import CodeBundle, ForeignImport, ModuleCode, library_code, parent_packages, precompiled
-from labrpc.hosts.code.host_interface import CodeHost
-from labrpc.hosts.code.host_modules import adapt_standard_modules
-from labrpc.hosts.code.project import import_name, is_within
-from labrpc.hosts.code.stdlib import breakpoints, file_modules, files, printing
-from labrpc.hosts.code.stdlib.network import AFTER_IMPORT
-from labrpc.hosts.coroutines import end_tasks
-from labrpc.hosts.sandbox import audit_hook
+from labrpc.base.project import import_name, is_within
+from labrpc.compiler.bundle import CodeBundle, ForeignImport, ModuleCode, library_code, parent_packages, precompiled
+from labrpc.machine import dataclasses, stdlib
+from labrpc.machine.allowed_modules import ALLOWED, FOR_PROJECTS, NETWORK, OVERLAYS, PRIVATE, REFUSED
+from labrpc.machine.coroutines import end_tasks
+from labrpc.machine.host_interface import CodeHost
+from labrpc.machine.host_modules import adapt_standard_modules
+from labrpc.machine.stdlib import breakpoints, file_modules, files, printing
+from labrpc.machine.stdlib.network import AFTER_IMPORT
+from labrpc.sandbox import audit_hook
 
 if TYPE_CHECKING:
-    from labrpc.hosts.code.libraries.finder import Libraries
+    from labrpc.machine.libraries.finder import Libraries
 
 __all__ = ["Loader", "packed_library", "unpack_library", "warm"]
 
@@ -80,7 +80,7 @@ class Loader:
             that ends in ".*" covers a package's submodules.
         library_builtins: builtins to replace in library code on this host.
         server_builtins: builtins to replace in server code. The loader itself already replaces `__import__`, and the
-            builtins that `labrpc.hosts.code.stdlib` provides.
+            builtins that `labrpc.machine.stdlib` provides.
         ordered: whether sets in library code on this host iterate in insertion order.
         executing: a context manager that is entered while a module's code is executed.
     """
@@ -131,7 +131,7 @@ class Loader:
         """Finds installed modules. It is None in graded parts and the sandbox, where only listed modules exist."""
         self.library_files: set[str] = set()
         if bundle.project is not None and not audit_hook.is_watching():
-            from labrpc.hosts.code.libraries.finder import Libraries  # imported late, since most runs do not need it
+            from labrpc.machine.libraries.finder import Libraries  # imported late, since most runs do not need it
 
             self.libraries = Libraries(host, bundle.project)
             self._library_builtins.update(printing.builtins_for(host))
@@ -155,7 +155,7 @@ class Loader:
             self.libraries.path.insert(0, project.folders[number])
 
     def simulated_grpc(self) -> Any:
-        """Returns the module `labrpc.virtual.grpc.cygrpc`, or None if this kind of host cannot run gRPC."""
+        """Returns the module `labrpc.machine.grpc.cygrpc`, or None if this kind of host cannot run gRPC."""
         return None
 
     def import_module(self, name: str) -> ModuleType:

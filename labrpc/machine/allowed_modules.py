@@ -64,7 +64,7 @@ OVERLAYS = frozenset(
     uuid weakref
     """.split()  # noqa: SIM905 - a table of words
 )
-"""Modules that are replaced on each host, by `labrpc.hosts.code.stdlib` or by the virtual or real `stdlib` package."""
+"""Modules that are replaced on each host, by `labrpc.machine.stdlib` or by the virtual or real `stdlib` package."""
 
 SIMULATED = frozenset(
     """

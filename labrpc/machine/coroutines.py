@@ -17,7 +17,7 @@ from types import FrameType, FunctionType, MethodType, TracebackType
 from typing import Any, NamedTuple
 
 from labrpc.base import context, python_internals
-from labrpc.hosts.thread_states import site_of
+from labrpc.machine.thread_states import site_of
 
 __all__ = [
     "BLOCKED_LOOP",

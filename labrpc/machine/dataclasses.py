@@ -12,7 +12,7 @@ from types import FunctionType, ModuleType
 from typing import Any
 
 from labrpc.base import generated_code
-from labrpc.hosts.code.host_modules import adapt
+from labrpc.machine.host_modules import adapt
 
 __all__ = ["shared_module"]
 

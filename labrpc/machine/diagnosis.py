@@ -14,11 +14,11 @@ from typing import Any
 from greenlet import getcurrent
 
 from labrpc.base.thread_names import shown_name, thread_title
-from labrpc.hosts.code.deterministic_builtins import OrderedFrozenSet, OrderedSet
-from labrpc.hosts.coroutines import waiting_tasks
-from labrpc.hosts.thread_states import StackLine, ThreadState, described, site_of
-from labrpc.virtual.green_thread import GreenThread
-from labrpc.virtual.kernel import Kernel
+from labrpc.machine.coroutines import waiting_tasks
+from labrpc.machine.deterministic_builtins import OrderedFrozenSet, OrderedSet
+from labrpc.machine.green_thread import GreenThread
+from labrpc.machine.kernel import Kernel
+from labrpc.machine.thread_states import StackLine, ThreadState, described, site_of
 
 __all__ = [
     "LOCK_WAIT_LIMIT_NS",

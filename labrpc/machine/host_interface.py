@@ -12,16 +12,16 @@ __all__ = ["CodeHost", "current_host"]
 
 
 class CodeHost(Protocol):
-    """A virtual or real host, as the modules in `labrpc.hosts.code.stdlib` see it."""
+    """A virtual or real host, as the modules in `labrpc.machine.stdlib` see it."""
 
     name: str
     settings: HostSettings
     stdlib: dict[str, Any]
     """State that modules of the standard library keep for this host, by name."""
     bundle: Any
-    """The host's `labrpc.hosts.code.bundle.CodeBundle`."""
+    """The host's `labrpc.compiler.bundle.CodeBundle`."""
     loader: Any
-    """The host's `labrpc.hosts.code.loader.Loader`."""
+    """The host's `labrpc.hosts.loader.Loader`."""
     registry: context.MessageTypes
     ended: bool
     """Whether the host has crashed or was stopped."""

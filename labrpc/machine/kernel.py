@@ -13,9 +13,9 @@ from typing import Any, Protocol, cast
 
 from labrpc.base import context
 from labrpc.base.random_streams import Streams
-from labrpc.hosts.code.host_interface import CodeHost
-from labrpc.virtual.green_thread import GreenThread
-from labrpc.virtual.observer import Observer
+from labrpc.machine.green_thread import GreenThread
+from labrpc.machine.host_interface import CodeHost
+from labrpc.machine.observer import Observer
 from labrpc.wire.frames import Effect
 
 __all__ = ["Kernel", "current_host"]

@@ -8,7 +8,7 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Any, Protocol
 
-from labrpc.virtual.green_thread import GreenThread
+from labrpc.machine.green_thread import GreenThread
 from labrpc.wire.races import Race
 
 __all__ = ["Observer"]
@@ -18,7 +18,7 @@ class Observer(Protocol):
     """The observer of one host, created by `CodeBundle.observer`. Incarnations that share modules also share it."""
 
     def builtins(self) -> dict[str, Callable[..., Any]]:
-        """Returns the hooks that code instrumented by `labrpc.hosts.code.observed_accesses` calls."""
+        """Returns the hooks that code instrumented by `labrpc.compiler.observed_accesses` calls."""
 
     def list_accesses(self, trail: list[Any] | None) -> None:
         """From now on, appends a tuple (the object's `id`, key, is it a write) to `trail` for each access.

@@ -9,7 +9,7 @@ from types import FrameType
 from typing import NamedTuple
 
 from labrpc.base.thread_names import shown_name
-from labrpc.hosts.code.host_interface import CodeHost
+from labrpc.machine.host_interface import CodeHost
 
 __all__ = ["StackLine", "ThreadState", "described", "site_of"]
 

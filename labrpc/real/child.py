@@ -17,8 +17,8 @@ import threading
 import msgspec
 
 from labrpc.base.context import HostEnded
+from labrpc.compiler.bundle import CodeBundle
 from labrpc.errors import HarnessError, UsageError
-from labrpc.hosts.code.bundle import CodeBundle
 from labrpc.real.host import RealHost
 from labrpc.real.mirrored_disk import MirroredDisk, advice
 from labrpc.storage.persister import MemoryPersister, Persister

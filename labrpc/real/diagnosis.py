@@ -9,8 +9,8 @@ import os
 from types import FrameType
 
 from labrpc.base.host_names import host_title
-from labrpc.hosts.coroutines import waiting_tasks
-from labrpc.hosts.thread_states import StackLine, ThreadState, site_of
+from labrpc.machine.coroutines import waiting_tasks
+from labrpc.machine.thread_states import StackLine, ThreadState, site_of
 from labrpc.real.threads import ThreadedHost
 
 __all__ = ["innermost_site", "thread_states"]

@@ -17,10 +17,10 @@ from typing import Any
 from labrpc.base.context import HostEnded
 from labrpc.base.host_names import host_title
 from labrpc.base.thread_names import CALL
+from labrpc.compiler.bundle import CodeBundle
 from labrpc.errors import UsageError
-from labrpc.hosts.code.bundle import CodeBundle
-from labrpc.hosts.coroutines import BLOCKED_LOOP, blocked_loop
 from labrpc.hosts.host_base import HostBase, HostEnd
+from labrpc.machine.coroutines import BLOCKED_LOOP, blocked_loop
 from labrpc.real import diagnosis
 from labrpc.real.loader import RealLoader
 from labrpc.real.threads import Roster, Workers

@@ -7,8 +7,8 @@ from types import ModuleType
 from typing import Any
 
 from labrpc.base import python_internals
-from labrpc.hosts.code.bundle import CodeBundle
-from labrpc.hosts.code.loader import Loader
+from labrpc.compiler.bundle import CodeBundle
+from labrpc.hosts.loader import Loader
 from labrpc.real import stdlib
 from labrpc.real.threads import ThreadedHost
 
@@ -16,7 +16,7 @@ __all__ = ["RealLoader"]
 
 
 class RealLoader(Loader):
-    """Loads the modules of one incarnation; see `labrpc.hosts.code.loader.Loader`."""
+    """Loads the modules of one incarnation; see `labrpc.hosts.loader.Loader`."""
 
     _fills = stdlib.FILLS
 

@@ -33,8 +33,8 @@ from typing import NamedTuple
 import msgspec
 
 from labrpc.base.host_names import host_title, is_clerk
+from labrpc.compiler.bundle import CodeBundle
 from labrpc.errors import HarnessError, UsageError
-from labrpc.hosts.code.bundle import CodeBundle
 from labrpc.hosts.fork_server import ForkServer, describe_status, innermost_site
 from labrpc.real.mirrored_disk import advice, recovered
 from labrpc.real.thread_machines import ArrivingEffect, Mailbox

@@ -13,7 +13,7 @@ import time
 from types import ModuleType
 from typing import Any
 
-from labrpc.hosts.code.stdlib import Fill, Modules, network, os_and_sys
+from labrpc.machine.stdlib import Fill, Modules, network, os_and_sys
 from labrpc.real import threads
 from labrpc.real.threads import ThreadedHost
 

@@ -7,9 +7,9 @@ import sys
 from typing import NamedTuple, Protocol
 
 from labrpc.base.host_names import host_title
-from labrpc.hosts.code.bundle import CodeBundle
-from labrpc.hosts.code.loader import warm
-from labrpc.hosts.thread_states import described
+from labrpc.compiler.bundle import CodeBundle
+from labrpc.hosts.loader import warm
+from labrpc.machine.thread_states import described
 from labrpc.real import diagnosis
 from labrpc.real.host import RealHost
 from labrpc.real.memory_disk import MemoryDisk

@@ -21,8 +21,8 @@ from labrpc.base import context
 from labrpc.base.context import HostEnded
 from labrpc.base.python_internals import interrupt_condition_wait
 from labrpc.base.random_streams import Streams
-from labrpc.hosts.code.host_interface import CodeHost
-from labrpc.hosts.thread_makers import blame_makers, calling_lines
+from labrpc.machine.host_interface import CodeHost
+from labrpc.machine.thread_makers import blame_makers, calling_lines
 
 __all__ = ["HostThread", "HostTimer", "Roster", "ThreadedHost", "Workers", "namespace"]
 

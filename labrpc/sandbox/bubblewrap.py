@@ -19,8 +19,6 @@ import sysconfig
 import threading
 from pathlib import Path
 
-import labrpc
-
 __all__ = ["LAB", "command", "environment", "packages", "stdlib", "unavailable"]
 
 LAB = "/lab"
@@ -104,7 +102,7 @@ def _linked_folders() -> list[Path]:
 
 def packages() -> dict[str, Path]:
     """Maps the names of labrpc and its dependencies to their folders. Includes folders such as `greenlet.libs`."""
-    found = {"labrpc": Path(labrpc.__file__).parent}
+    found = {"labrpc": Path(__file__).parents[1]}
     for name in _NEEDED:
         spec = importlib.util.find_spec(name)
         if spec is not None and spec.submodule_search_locations:

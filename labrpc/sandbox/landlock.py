@@ -9,7 +9,7 @@ import ctypes
 import os
 import struct
 
-from labrpc.hosts.sandbox.libc import call
+from labrpc.sandbox.libc import call
 
 __all__ = ["refuse_everything"]
 

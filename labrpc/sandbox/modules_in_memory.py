@@ -22,7 +22,7 @@ from pathlib import Path
 from types import CodeType, ModuleType
 from typing import NamedTuple
 
-from labrpc.hosts.sandbox import bubblewrap
+from labrpc.sandbox import bubblewrap
 
 __all__ = ["install"]
 

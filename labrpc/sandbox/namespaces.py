@@ -9,7 +9,7 @@ from __future__ import annotations
 import ctypes
 import os
 
-from labrpc.hosts.sandbox.libc import call, clone, write_setting
+from labrpc.sandbox.libc import call, clone, write_setting
 
 __all__ = ["TEMPORARY_BYTES", "cover_mounts", "fork", "map_ids", "unavailable"]
 

@@ -11,7 +11,7 @@ import signal
 import sys
 import tempfile
 
-from labrpc.hosts.sandbox.libc import call
+from labrpc.sandbox.libc import call
 
 __all__ = ["is_available", "take"]
 

@@ -13,7 +13,7 @@ import platform
 import struct
 import sys
 
-from labrpc.hosts.sandbox.libc import call
+from labrpc.sandbox.libc import call
 
 __all__ = ["prepare", "refuse_the_rest", "unavailable"]
 

@@ -1,6 +1,6 @@
 """Finds the line at which a service changes a command that Raft has delivered, and that Raft still has in its log.
 
-The code must be compiled with `labrpc.hosts.code.recorded_lines`, whose hooks run around each statement. After each
+The code must be compiled with `labrpc.compiler.recorded_lines`, whose hooks run around each statement. After each
 statement the watch encodes the command again, so it notices a change at any depth and through any alias. This is slow,
 and is therefore done only when a failed run is repeated. The watch takes no virtual time, so the run stays the same.
 """
@@ -15,7 +15,7 @@ from collections.abc import Callable, Generator
 from types import FrameType
 from typing import Any, NamedTuple, TypeVar
 
-from labrpc.hosts.code.recorded_lines import LEAVE
+from labrpc.compiler.recorded_lines import LEAVE
 from labrpc.hosts.host_base import HostBase
 from labrpc.virtual.scheduler import Scheduler
 from labrpc.wire.codec import CodecError, decode_record, encode

@@ -16,7 +16,7 @@ from operator import attrgetter, is_
 from types import CellType, FunctionType, MemberDescriptorType, MethodType, ModuleType, SimpleNamespace
 from typing import Any
 
-from labrpc.hosts.code.deterministic_builtins import OrderedSet
+from labrpc.machine.deterministic_builtins import OrderedSet
 
 __all__ = ["Definitions"]
 

@@ -12,7 +12,7 @@ from __future__ import annotations
 from collections.abc import Callable, Hashable, Sequence
 
 from labrpc.base.thread_names import CALL
-from labrpc.virtual.green_thread import STALLED, GreenThread
+from labrpc.machine.green_thread import STALLED, GreenThread
 
 __all__ = ["HELD_CALL_TAG", "SINGLE_THREAD", "STALL_TAG", "HeldThreads"]
 

@@ -7,10 +7,10 @@ confirms each finding on a new host, and the run's own servers never get reused 
 
 from __future__ import annotations
 
-from labrpc.hosts.code.bundle import CodeBundle
-from labrpc.hosts.code.definitions import Definitions
-from labrpc.hosts.coroutines import end_tasks
-from labrpc.virtual.kernel import Kernel
+from labrpc.compiler.bundle import CodeBundle
+from labrpc.machine.coroutines import end_tasks
+from labrpc.machine.kernel import Kernel
+from labrpc.virtual.definitions import Definitions
 
 __all__ = ["KeptModules"]
 

@@ -16,7 +16,7 @@ from types import FrameType
 from typing import Any
 
 from labrpc.base.random_streams import Streams
-from labrpc.hosts.code.bundle import CodeBundle
+from labrpc.compiler.bundle import CodeBundle
 from labrpc.virtual.scheduler import Scheduler
 from labrpc.wire.frames import StalledLine
 

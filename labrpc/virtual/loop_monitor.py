@@ -11,10 +11,10 @@ from __future__ import annotations
 from collections import Counter
 from typing import Any
 
-from labrpc.hosts.coroutines import BLOCKED_LOOP, blocked_loop, next_site
-from labrpc.virtual import diagnosis
-from labrpc.virtual.green_thread import FOR_THE_DISK, STALLED, GreenThread
-from labrpc.virtual.kernel import Kernel
+from labrpc.machine import diagnosis
+from labrpc.machine.coroutines import BLOCKED_LOOP, blocked_loop, next_site
+from labrpc.machine.green_thread import FOR_THE_DISK, STALLED, GreenThread
+from labrpc.machine.kernel import Kernel
 
 __all__ = ["SPIN_REMEDY", "LoopMonitor"]
 

@@ -17,9 +17,9 @@ from typing import Any
 from labrpc.base.context import HostEnded
 from labrpc.base.public_names import known_as
 from labrpc.base.random_streams import Stream
+from labrpc.machine.green_thread import FOR_THE_DISK, GreenThread
+from labrpc.machine.kernel import Kernel
 from labrpc.storage.persister import Contents, LatestContents, MemorySave, check_save
-from labrpc.virtual.green_thread import FOR_THE_DISK, GreenThread
-from labrpc.virtual.kernel import Kernel
 from labrpc.wire import frames
 
 __all__ = ["HostPersister", "HostSave"]

@@ -22,7 +22,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from labrpc.base.random_streams import Streams
-from labrpc.virtual.green_thread import GreenThread
+from labrpc.machine.green_thread import GreenThread
 
 __all__ = ["AT_LOCK", "AT_VARIABLE", "StallPins", "TurnPins", "pin_at", "pin_of", "turn_of"]
 

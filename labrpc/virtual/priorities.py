@@ -30,7 +30,7 @@ import itertools
 from collections.abc import Sequence
 
 from labrpc.base.random_streams import Streams
-from labrpc.virtual.green_thread import GreenThread
+from labrpc.machine.green_thread import GreenThread
 
 __all__ = ["Priorities"]
 

@@ -26,10 +26,10 @@ from typing import Any, NamedTuple, Protocol, TypeVar
 
 from msgspec import Struct
 
-from labrpc.hosts.code.watched_names import SPELLINGS, VARIABLES
-from labrpc.virtual import diagnosis
-from labrpc.virtual.green_thread import FOR_THE_DISK, GreenThread
-from labrpc.virtual.kernel import Kernel
+from labrpc.compiler.watched_names import SPELLINGS, VARIABLES
+from labrpc.machine import diagnosis
+from labrpc.machine.green_thread import FOR_THE_DISK, GreenThread
+from labrpc.machine.kernel import Kernel
 from labrpc.wire import frames
 
 __all__ = ["VariableWatch", "WatchedHost"]

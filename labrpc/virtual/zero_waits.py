@@ -7,9 +7,9 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
-from labrpc.virtual import diagnosis
-from labrpc.virtual.green_thread import GreenThread
-from labrpc.virtual.kernel import Kernel
+from labrpc.machine import diagnosis
+from labrpc.machine.green_thread import GreenThread
+from labrpc.machine.kernel import Kernel
 
 __all__ = ["ZeroWait", "ZeroWaits"]
 

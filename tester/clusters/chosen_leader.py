@@ -10,7 +10,7 @@ from collections.abc import Callable
 
 from labrpc.simulation.held_messages import Flight
 from tester.clusters.cluster import Cluster
-from tester.judge.trace.raft_exchanges import METHODS
+from tester.trace.raft_exchanges import METHODS
 
 __all__ = ["SLOWDOWN", "fire_timers", "is_of_a_rival", "set_slow"]
 

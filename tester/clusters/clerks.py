@@ -24,7 +24,6 @@ from tester.judge.history_clock import HistoryClock, host_of
 from tester.judge.linearizability import Blame, NotLinearizable, Refutation, events_of, refutation_of
 from tester.judge.log_place import effect_time, log_index, log_place
 from tester.judge.operation_story import Answerer, OperationStory
-from tester.judge.trace.journal_reader import read
 from tester.judge.wrong_results import blame_wrong_results
 from tester.porcupine import (
     KvInput,
@@ -34,6 +33,7 @@ from tester.porcupine import (
     kv_model,
     with_late_puts,
 )
+from tester.trace.journal_reader import read
 
 if TYPE_CHECKING:
     from tester.clusters.cluster import Cluster

@@ -15,7 +15,7 @@ from collections.abc import Hashable
 from labrpc.base.host_names import group_of, host_title
 from labrpc.wire.journal import Sent
 from tester.clusters.shard_cluster import ShardCluster
-from tester.judge.trace.payload_decoding import err_of, message_body
+from tester.trace.payload_decoding import err_of, message_body
 
 __all__ = ["Cut", "MessageCut"]
 

@@ -22,8 +22,8 @@ from labrpc.base.verdict import Fact, Verdict
 from labrpc.simulation.coordinator import Coordinator
 from labrpc.wire.journal import Applied, Booted, Controlled, Faulted, Journal, Returned, Saving, Sent, Stopped
 from labrpc.wire.journal_search import Search, first, latest, naming
-from tester.judge.trace.payload_decoding import apply_msg, err_of, message_body, value_of
-from tester.judge.trace.raft_exchanges import VOTE
+from tester.trace.payload_decoding import apply_msg, err_of, message_body, value_of
+from tester.trace.raft_exchanges import VOTE
 
 __all__ = [
     "Examining",

@@ -15,11 +15,11 @@ from dataclasses import dataclass
 from itertools import product
 
 from labrpc.wire.journal import Sent
+from tester.clusters.about import SUBJECT_OCCURS
 from tester.clusters.clerks import Clerk
 from tester.clusters.kv_traffic import put_alone
 from tester.clusters.raft_cluster import ELECTION_TIMEOUT
 from tester.clusters.service_cluster import ReplicatedKVCluster
-from tester.clusters.subjects import SUBJECT_OCCURS
 
 __all__ = ["LeaderChanges"]
 

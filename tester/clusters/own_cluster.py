@@ -18,8 +18,8 @@ from pathlib import Path
 from typing import Any
 
 from labrpc.base.host_names import host_title
+from labrpc.base.project import import_name
 from labrpc.errors import NoEffect, UsageError
-from labrpc.hosts.code.project import import_name
 from labrpc.storage.file_system.disks import DISK_SIZE, Disks
 from labrpc.wire.codec import CodecError, Record, decode, encode
 from labrpc.wire.journal import Printed
@@ -32,8 +32,8 @@ from tester.clusters.own.script import Script
 from tester.clusters.run import Run
 from tester.judge.history_clock import HistoryClock
 from tester.judge.linearizability import NotLinearizable, Undecided, refutation_of
-from tester.judge.trace.journal_reader import read
 from tester.porcupine import Model, Operation
+from tester.trace.journal_reader import read
 
 __all__ = ["Asked", "ClassCluster", "OwnClient", "OwnCluster", "OwnServer", "Script", "Told", "Undecided"]
 

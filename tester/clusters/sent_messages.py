@@ -9,7 +9,7 @@ from typing import Any
 from labrpc.simulation.coordinator import Coordinator
 from labrpc.wire.codec import Record
 from labrpc.wire.journal import Sent
-from tester.judge.trace.payload_decoding import value_of
+from tester.trace.payload_decoding import value_of
 
 __all__ = ["SentMessage", "pass_message"]
 

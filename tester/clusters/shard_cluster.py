@@ -26,8 +26,8 @@ from tester.judge.control_results import RESULT_TYPES, checked
 from tester.judge.graded_rules import CHANGE_SUCCEEDS, DELETED_IN_TIME, NOT_LEFT_FROZEN, RIGHT_CONFIGURATION
 from tester.judge.raft_judge import RaftJudge
 from tester.judge.shard_rules import ShardRules
-from tester.judge.trace.payload_decoding import message_body
-from tester.judge.trace.shard_moves import Move, move_of
+from tester.trace.payload_decoding import message_body
+from tester.trace.shard_moves import Move, move_of
 
 __all__ = ["Controller", "ShardCluster", "Steps", "described"]
 

@@ -8,8 +8,8 @@ from __future__ import annotations
 
 from labrpc.wire.journal import Sent
 from tester.clusters.cluster import Cluster
-from tester.judge.trace.payload_decoding import message_body
-from tester.judge.trace.raft_exchanges import APPEND
+from tester.trace.payload_decoding import message_body
+from tester.trace.raft_exchanges import APPEND
 
 __all__ = ["SlowRepair"]
 

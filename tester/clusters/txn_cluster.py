@@ -24,9 +24,9 @@ from tester.judge.history_clock import host_of
 from tester.judge.linearizability import JUSTIFIED_CONFLICT, SERIALIZABLE, Refutation
 from tester.judge.shard_rules import ShardRules
 from tester.porcupine import KvInput, KvOutput, Model, Operation, TxnInput, transaction_model
-from tester.porcupine.decide_transactions import analyse
-from tester.porcupine.dependency_graph import Anomaly
-from tester.porcupine.transaction_effects import ENDINGS
+from tester.porcupine.models.decide_transactions import analyse
+from tester.porcupine.models.dependency_graph import Anomaly
+from tester.porcupine.models.transaction_effects import ENDINGS
 
 __all__ = ["ClerkDied", "TxnClerk", "TxnCluster"]
 

@@ -38,7 +38,7 @@ from tester.porcupine import (
     find_contradiction,
     visualize_html,
 )
-from tester.porcupine.explain import where
+from tester.porcupine.evidence.explain import where
 from tester.porcupine.time_limit import TimeLimit
 
 __all__ = ["check_history", "list_models", "register"]

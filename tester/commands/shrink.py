@@ -11,28 +11,12 @@ from rich.text import Text
 
 from labrpc.errors import HarnessError, UsageError
 from tester.clusters.run import Options, Plan, parse_seed
+from tester.commands.options import AllowUnsandboxed, IgnoreRisks, Solution, Test
 from tester.engine.find_test import file_name_of, find_test
 from tester.engine.pytest_command import run_pytest
-from tester.engine.risks import IGNORE_RISKS_HELP
 from tester.engine.run_spec import RunSpec
-from tester.engine.sandboxed import ALLOW_UNSANDBOXED_HELP, confined
-from tester.tools.shrink.delta_debugging import parse_budget
-
-__all__ = ["AllowUnsandboxed", "IgnoreRisks", "Solution", "Test", "register", "shrink"]
-
-Test = Annotated[
-    str,
-    typer.Argument(
-        help="The name of a test, such as test_re_election. To choose a test in a particular file, write FILE::TEST.",
-        show_default=False,
-    ),
-]
-Solution = Annotated[
-    Path | None,
-    typer.Option(help="The folder that contains the solution to test.", show_default="the lab that you are in"),
-]
-IgnoreRisks = Annotated[bool, typer.Option("--ignore-risks", help=IGNORE_RISKS_HELP)]
-AllowUnsandboxed = Annotated[bool, typer.Option("--allow-unsandboxed", help=ALLOW_UNSANDBOXED_HELP)]
+from tester.engine.sandboxed import confined
+from tester.engine.shrinking.delta_debugging import parse_budget
 
 _CRASHED = 3
 _NOT_FOUND = (4, 5)

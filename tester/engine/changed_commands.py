@@ -27,7 +27,7 @@ from tester.clusters.run import RunCluster
 from tester.engine import interrupts
 from tester.engine.attempt import Attempt, execute
 from tester.judge.applied_commands import UNCHANGED_COMMAND
-from tester.judge.trace.payload_decoding import apply_msg
+from tester.trace.payload_decoding import apply_msg
 
 __all__ = ["blame_changed_command"]
 

@@ -20,7 +20,7 @@ from collections.abc import Iterable, Iterator, Mapping
 from itertools import accumulate
 from pathlib import Path
 
-from labrpc.hosts.code.disk_cache import cached
+from labrpc.compiler.disk_cache import cached
 from tester.engine.deciding_code import deciding_code, modules_named, own_sources, parse
 from tester.engine.run_inputs import code_of_tests, hashes_of_data
 
@@ -34,7 +34,7 @@ def with_tests(*entries: str, with_data: bool = True) -> str:
     """Returns a hash of the graded tests, of their data, and of all code that can affect their runs.
 
     Args:
-        entries: the names of the modules that execute the runs, such as "tester.course.runs.worker".
+        entries: the names of the modules that execute the runs, such as "tester.course.grading.worker".
         with_data: if False, the hash covers only code.
     """
     return _with_tests(entries, code_of_tests(), with_data)

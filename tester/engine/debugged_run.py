@@ -1,6 +1,6 @@
 """Runs the code under test with pdb. At `breakpoint()`, the simulator stops and the prompt opens.
 
-    breakpoint() --DebuggedRun--> labrpc.virtual.debugger --q--> LeftDebugger in the test --> the session ends
+    breakpoint() --DebuggedRun--> labrpc.analysis.replay.debugger --q--> LeftDebugger in the test --> the session ends
 
 Repetitions of a run, for later symptoms and for shrinking, are plain `Run`s. They never stop.
 """
@@ -12,10 +12,10 @@ import re
 from collections.abc import Sequence
 from pathlib import Path
 
+from labrpc.analysis.replay.debugger import Break, DebuggedMachines, Terminal, check_line
 from labrpc.base.decision_ledger import Ledger
 from labrpc.base.folder_walk import files_below
-from labrpc.hosts.code.bundle import CodeBundle
-from labrpc.virtual.debugger import Break, DebuggedMachines, Terminal, check_line
+from labrpc.compiler.bundle import CodeBundle
 from labrpc.virtual.step_machine import StepMachines
 from tester.clusters.run import Options, Plan, Run
 from tester.parts import PACKAGES
@@ -51,7 +51,7 @@ class DebuggedRun(Run):
 
     Args:
         stops: if False, the servers never stop.
-        terminal: see `labrpc.virtual.debugger.Terminal`.
+        terminal: see `labrpc.analysis.replay.debugger.Terminal`.
     """
 
     def __init__(

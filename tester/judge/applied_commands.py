@@ -15,7 +15,7 @@ from labrpc.wire.codec import CodecError, decode_record, encode
 from labrpc.wire.journal import Applied, Booted, Saved, Saving, Stopped
 from tester.base.text import contrasted, short_repr
 from tester.judge.raft_check import Check, RaftGroup
-from tester.judge.trace.payload_decoding import ApplyMsg, apply_msg
+from tester.trace.payload_decoding import ApplyMsg, apply_msg
 
 __all__ = [
     "APPLY_MSG",

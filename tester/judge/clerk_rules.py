@@ -25,9 +25,9 @@ from labrpc.wire.codec import Record
 from labrpc.wire.journal import Delivered, Dropped, Reported, Returned, Sent
 from tester.base.text import seconds
 from tester.judge.lock_story import latest_call, lock_story
-from tester.judge.trace.journal_reader import read
-from tester.judge.trace.payload_decoding import err_of, message_body
 from tester.porcupine import KvInput, KvOutput
+from tester.trace.journal_reader import read
+from tester.trace.payload_decoding import err_of, message_body
 
 __all__ = [
     "CERTAIN_NO_KEY",

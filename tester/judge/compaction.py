@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from labrpc.wire.journal import Booted, Saved, Saving, Stopped
 from tester.judge.raft_check import Check, RaftGroup
-from tester.judge.trace.payload_decoding import ApplyMsg
+from tester.trace.payload_decoding import ApplyMsg
 
 __all__ = ["Compaction"]
 

@@ -6,8 +6,8 @@ from labrpc.base.verdict import Rule, Verdict
 from tester.judge.applied_commands import AppliedLogs
 from tester.judge.progress import LEADER_IN_TIME
 from tester.judge.raft_check import Check, RaftGroup
-from tester.judge.trace.raft_exchanges import Append
-from tester.judge.trace.run_elements import Message
+from tester.trace.raft_exchanges import Append
+from tester.trace.run_elements import Message
 
 __all__ = ["CONVERGES", "Convergence"]
 

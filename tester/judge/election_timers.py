@@ -18,8 +18,8 @@ from labrpc.wire.journal import Booted, Saved, Saving, Stopped
 from tester.base.text import listed
 from tester.judge.raft_check import Check, RaftGroup
 from tester.judge.send_delays import SendDelays
-from tester.judge.trace.raft_exchanges import Append, Exchange, Vote
-from tester.judge.trace.run_elements import Message
+from tester.trace.raft_exchanges import Append, Exchange, Vote
+from tester.trace.run_elements import Message
 
 __all__ = ["AT_ONCE_NS", "NEW_TIMEOUT", "STARTS_AS_FOLLOWER", "TIMER_RESET", "ElectionTimers"]
 

@@ -19,8 +19,8 @@ from collections.abc import Iterable
 
 from labrpc.simulation.coordinator import Coordinator
 from labrpc.wire.journal import Controlled
-from tester.judge.trace.run_elements import Call
 from tester.porcupine import Operation
+from tester.trace.run_elements import Call
 
 __all__ = ["CallFinder", "HistoryClock", "host_of"]
 

@@ -10,11 +10,11 @@ from labrpc.base.host_names import host_title
 from labrpc.base.verdict import Rule, Verdict
 from labrpc.errors import UsageError
 from tester.judge.history_clock import CallFinder, host_of
-from tester.judge.trace.run_elements import Call, RunTrace
 from tester.porcupine import CheckResult, Model, Operation
 from tester.porcupine.checker import HistoryCheck
 from tester.porcupine.errors import ModelError
-from tester.porcupine.explain import named_in, retold, suspects_in
+from tester.porcupine.evidence.explain import named_in, retold, suspects_in
+from tester.trace.run_elements import Call, RunTrace
 
 __all__ = [
     "JUSTIFIED_CONFLICT",

@@ -12,8 +12,8 @@ from collections.abc import Iterator
 from typing import NamedTuple
 
 from labrpc.wire.codec import Record
-from tester.judge.trace.payload_decoding import err_of
-from tester.judge.trace.run_elements import Call, RunTrace
+from tester.trace.payload_decoding import err_of
+from tester.trace.run_elements import Call, RunTrace
 
 __all__ = ["LockStory", "latest_call", "lock_story"]
 

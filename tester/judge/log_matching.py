@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from labrpc.base.verdict import Rule
 from tester.judge.raft_check import Check, RaftGroup
-from tester.judge.trace.raft_exchanges import Append
+from tester.trace.raft_exchanges import Append
 
 __all__ = ["ONE_ENTRY", "SAME_PREFIX", "TERMS_RISE", "LogMatching"]
 

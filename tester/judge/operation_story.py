@@ -14,12 +14,12 @@ from typing import NamedTuple
 from labrpc.base.host_names import group_of, host_order
 from tester.base.text import seconds
 from tester.judge.clerk_rules import is_about
-from tester.judge.trace.clerk_run import ClerkRequest, ClerkRun
-from tester.judge.trace.payload_decoding import err_of
-from tester.judge.trace.raft_exchanges import Append
-from tester.judge.trace.raft_run import RaftRun
-from tester.judge.trace.run_elements import Message, RunTrace
 from tester.porcupine import KvOutput, Operation
+from tester.trace.clerk_run import ClerkRequest, ClerkRun
+from tester.trace.payload_decoding import err_of
+from tester.trace.raft_exchanges import Append
+from tester.trace.raft_run import RaftRun
+from tester.trace.run_elements import Message, RunTrace
 
 __all__ = ["FINAL_ERRS", "Answerer", "OperationStory"]
 

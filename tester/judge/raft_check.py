@@ -9,8 +9,8 @@ from labrpc.simulation.coordinator import Coordinator
 from labrpc.virtual.command_watch import checksum_of
 from tester.base.text import seconds
 from tester.judge.durability import DurabilityProbe
-from tester.judge.trace.raft_exchanges import Vote
-from tester.judge.trace.raft_trace import RaftTrace, TraceListener
+from tester.trace.raft_exchanges import Vote
+from tester.trace.raft_trace import RaftTrace, TraceListener
 
 __all__ = ["Check", "RaftGroup"]
 

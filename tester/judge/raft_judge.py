@@ -25,8 +25,8 @@ from tester.judge.raft_check import RaftGroup
 from tester.judge.recoverable import Recoverable
 from tester.judge.saved_first import ENTRIES_SAVED, EntriesSaved, TermsSaved, VotesSaved
 from tester.judge.scope import Scope
-from tester.judge.trace.raft_trace import TraceListener
 from tester.judge.up_to_date import UpToDate
+from tester.trace.raft_trace import TraceListener
 
 __all__ = ["RaftJudge"]
 

@@ -11,8 +11,8 @@ from __future__ import annotations
 from msgspec import Struct
 
 from labrpc.wire.journal import Booted, Saved, Saving, Stopped
-from tester.judge.trace.raft_exchanges import Exchange
-from tester.judge.trace.run_elements import Message
+from tester.trace.raft_exchanges import Exchange
+from tester.trace.run_elements import Message
 
 __all__ = ["SendDelays"]
 

@@ -23,8 +23,8 @@ from labrpc.wire.codec import Record
 from labrpc.wire.journal import Controlled, Sent
 from labrpc.wire.journal_search import latest
 from tester.base.text import seconds
-from tester.judge.trace.payload_decoding import err_of, message_body, value_of
-from tester.judge.trace.shard_moves import DELETE, FREEZE, INSTALL, Move, move_of
+from tester.trace.payload_decoding import err_of, message_body, value_of
+from tester.trace.shard_moves import DELETE, FREEZE, INSTALL, Move, move_of
 
 __all__ = [
     "DELETE_AFTER_INSTALL",

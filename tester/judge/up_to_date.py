@@ -5,9 +5,9 @@ from __future__ import annotations
 from labrpc.base.verdict import Rule
 from tester.judge.log_matching import TERMS_RISE
 from tester.judge.raft_check import Check
-from tester.judge.trace.known_logs import LogEnd
-from tester.judge.trace.raft_exchanges import Vote
-from tester.judge.trace.run_elements import Message
+from tester.trace.known_logs import LogEnd
+from tester.trace.raft_exchanges import Vote
+from tester.trace.run_elements import Message
 
 __all__ = ["OFFERS_ITS_LOG", "UP_TO_DATE", "UpToDate"]
 

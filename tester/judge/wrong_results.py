@@ -11,8 +11,8 @@ from collections.abc import Sequence
 from dataclasses import replace
 
 from tester.porcupine import KvOutput, Operation, kv_model
-from tester.porcupine.decide_versioned import is_legal_before
-from tester.porcupine.explain import named_in, one_of, suspecting, where
+from tester.porcupine.evidence.explain import named_in, one_of, suspecting, where
+from tester.porcupine.models.decide_versioned import is_legal_before
 from tester.porcupine.operation_timeline import end_of
 
 __all__ = ["blame_wrong_results"]

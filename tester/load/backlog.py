@@ -6,7 +6,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import Any
 
-from tester.scenario.load_statistics import Second
+from tester.load.load_statistics import Second
 
 __all__ = ["Backlog"]
 

@@ -9,9 +9,9 @@ from pathlib import Path
 from typing import Any
 
 from labrpc.base.histogram import Histogram, merged
-from tester.scenario.backlog import Backlog
-from tester.scenario.load_statistics import LoadStatistics, Second, throughput_of
-from tester.scenario.recoveries import Happened
+from tester.load.backlog import Backlog
+from tester.load.load_statistics import LoadStatistics, Second, throughput_of
+from tester.load.recoveries import Happened
 
 __all__ = ["NO_LOST_WRITE", "Outcome", "Promise"]
 

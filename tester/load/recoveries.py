@@ -6,8 +6,8 @@ import math
 from collections.abc import Sequence
 from dataclasses import dataclass
 
-from tester.scenario.load_statistics import LoadStatistics
-from tester.scenario.plans import Step
+from tester.load.load_statistics import LoadStatistics
+from tester.load.plans import Step
 
 __all__ = ["Happened", "calm_seconds", "judge_recoveries"]
 

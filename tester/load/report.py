@@ -16,8 +16,8 @@ from typing import NamedTuple
 from labrpc.base.output_paths import write_output
 from tester.base.pages.document import source, static_page
 from tester.base.pages.markup import Markup, filled, join, tag
-from tester.scenario.outcome import Outcome
-from tester.scenario.recoveries import Happened
+from tester.load.outcome import Outcome
+from tester.load.recoveries import Happened
 
 __all__ = ["Mark", "over_time", "report_html", "write_report"]
 
@@ -46,14 +46,14 @@ def write_report(outcome: Outcome, path: Path) -> None:
 def report_html(outcome: Outcome) -> str:
     footnote = tag("p", "* measured from the end of the fault, and of those that overlapped it", class_="soft")
     body = filled(
-        source("tester.scenario", "report.html"),
+        source("tester.load", "report.html"),
         verdict=_verdict(outcome),
         charts=over_time(outcome, "node"),
         faults=_faults(outcome),
         footnote=footnote if any(fault.from_end for fault in outcome.happened) else "",
         details=_details(outcome),
     )
-    return static_page(str(outcome.settings["scenario"]), body, css=source("tester.scenario", "report.css"))
+    return static_page(str(outcome.settings["scenario"]), body, css=source("tester.load", "report.css"))
 
 
 # -------------------------------------------------------------- words

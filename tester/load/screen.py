@@ -14,8 +14,8 @@ from rich.text import Text
 
 from labrpc.base.histogram import merged
 from tester.base.text import shortened
-from tester.scenario.load_statistics import LoadStatistics, throughput_of
-from tester.scenario.recoveries import Happened, judge_recoveries
+from tester.load.load_statistics import LoadStatistics, throughput_of
+from tester.load.recoveries import Happened, judge_recoveries
 
 __all__ = ["Moment", "Screen", "ServerState", "line", "overview", "rows_of"]
 

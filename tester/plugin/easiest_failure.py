@@ -25,7 +25,7 @@ from tester.plugin.collected_test import PytestTest
 from tester.plugin.conclusion import explain_again
 from tester.plugin.longrepr import Crash, Longrepr
 from tester.plugin.report import PrintedReport, prints_reports
-from tester.report.failures.failure_kinds import Difficulty
+from tester.report.compose.failure_kinds import Difficulty
 
 __all__ = ["EASIEST", "EasiestFailure", "is_repeated_at_once"]
 

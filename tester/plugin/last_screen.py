@@ -26,11 +26,11 @@ from labrpc.virtual.untrusted_child import harmless
 from tester.base.shell_words import folded
 from tester.base.text import clauses, shortened, wrapped_lines
 from tester.report.causes.chain import ChainLine
-from tester.report.failures.code_section import code_lines
-from tester.report.failures.log_lines import ESCAPES
-from tester.report.failures.report import Report
-from tester.report.failures.report_sections import Sections, story_lines, title_line
-from tester.report.failures.short_report import verdict_box
+from tester.report.compose.code_section import code_lines
+from tester.report.compose.log_lines import ESCAPES
+from tester.report.compose.report import Report
+from tester.report.compose.report_sections import Sections, story_lines, title_line
+from tester.report.compose.short_report import verdict_box
 from tester.report.omissions import STORY
 
 __all__ = ["LastScreen", "Opening", "replay_line"]

@@ -10,7 +10,7 @@ from typing import Any, NamedTuple
 
 import pytest
 
-from tester.report.failures.log_lines import ESCAPES
+from tester.report.compose.log_lines import ESCAPES
 
 __all__ = ["Crash", "Longrepr", "restore_longrepr"]
 

@@ -18,9 +18,9 @@ from typing import Any
 
 import pytest
 
+from labrpc.analysis.replay.pdb_prompt import Prompt
 from labrpc.base import context
 from labrpc.errors import UsageError
-from labrpc.virtual.pdb_prompt import Prompt
 from tester.engine import interrupts
 from tester.engine.debugged_run import LeftDebugger
 from tester.plugin.pytest_internals import suspend_capture

@@ -1,4 +1,4 @@
-"""The pytest plugin with which `tester.report.failures.late_recording` repeats a saved run without overwriting it."""
+"""The pytest plugin with which `tester.report.saved.late_recording` repeats a saved run without overwriting it."""
 
 from __future__ import annotations
 

@@ -15,7 +15,7 @@ from typing import Any
 import pytest
 
 from labrpc.base.code_rules import CALLS_RETURN
-from tester.report.failures import failure_kinds
+from tester.report.compose import failure_kinds
 
 __all__ = ["StuckTests"]
 

@@ -21,8 +21,8 @@ from tester.plugin.longrepr import Longrepr
 from tester.plugin.options import SETTINGS
 from tester.plugin.pytest_internals import mark_as_shown
 from tester.plugin.report import prints_reports, terminal_columns
-from tester.report.failures import failure_kinds
-from tester.report.failures.failure_kinds import FailedRun, FailureKind
+from tester.report.compose import failure_kinds
+from tester.report.compose.failure_kinds import FailedRun, FailureKind
 
 __all__ = ["Summary"]
 

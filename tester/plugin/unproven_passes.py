@@ -18,8 +18,8 @@ from tester.judge.control_results import RESULT_TYPES
 from tester.plugin.collected_test import PytestTest
 from tester.plugin.options import SETTINGS
 from tester.plugin.report import failures_root
-from tester.report.failures.changed_sources import is_edited_in
-from tester.report.failures.folder import FOLDER, failure_in, folder_name
+from tester.report.saved.changed_sources import is_edited_in
+from tester.report.saved.folder import FOLDER, failure_in, folder_name
 
 __all__ = ["may_depend_on_timing", "properties_of", "warning"]
 

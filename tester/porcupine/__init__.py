@@ -29,12 +29,8 @@ One client writes to a register, and another one then still reads the old value:
 """
 
 from tester.porcupine.checker import check_events, check_events_verbose, check_operations, check_operations_verbose
-from tester.porcupine.contradiction import Contradiction, find_contradiction
-from tester.porcupine.counters import counter_model
 from tester.porcupine.errors import HistoryError, ModelError
-from tester.porcupine.keyed_requests import Reply, Request
-from tester.porcupine.late_puts import with_late_puts
-from tester.porcupine.linearization_info import LinearizationInfo, verify_linearization
+from tester.porcupine.evidence.linearization_info import LinearizationInfo, verify_linearization
 from tester.porcupine.model import (
     ANY_STATE,
     CheckResult,
@@ -48,10 +44,12 @@ from tester.porcupine.model import (
     Operation,
     Traits,
 )
-from tester.porcupine.mutexes import mutex_model
-from tester.porcupine.operation_timeline import Timeline
-from tester.porcupine.queues import queue_model
-from tester.porcupine.ready_models import (
+from tester.porcupine.models.counters import counter_model
+from tester.porcupine.models.keyed_requests import Reply, Request
+from tester.porcupine.models.late_puts import with_late_puts
+from tester.porcupine.models.mutexes import mutex_model
+from tester.porcupine.models.queues import queue_model
+from tester.porcupine.models.ready_models import (
     KvInput,
     KvOutput,
     RegisterInput,
@@ -63,10 +61,12 @@ from tester.porcupine.ready_models import (
     register_model,
     string_kv_model,
 )
-from tester.porcupine.sets import set_model
-from tester.porcupine.transactions import multi_register_model
-from tester.porcupine.versioned_registers import consul_model, etcd_model
-from tester.porcupine.versioned_transactions import TxnInput, transaction_model
+from tester.porcupine.models.sets import set_model
+from tester.porcupine.models.transactions import multi_register_model
+from tester.porcupine.models.versioned_registers import consul_model, etcd_model
+from tester.porcupine.models.versioned_transactions import TxnInput, transaction_model
+from tester.porcupine.operation_timeline import Timeline
+from tester.porcupine.search.contradiction import Contradiction, find_contradiction
 from tester.porcupine.visualize import visualize, visualize_html
 
 __all__ = [

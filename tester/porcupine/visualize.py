@@ -15,10 +15,10 @@ from collections.abc import Hashable, Iterator, Sequence
 from dataclasses import dataclass, field
 from typing import IO, Any, Literal, NamedTuple
 
-from tester.porcupine.contradiction import Contradiction, find_contradiction
-from tester.porcupine.explain import explanation_in_seconds
-from tester.porcupine.linearization_info import LinearizationInfo
+from tester.porcupine.evidence.explain import explanation_in_seconds
+from tester.porcupine.evidence.linearization_info import LinearizationInfo
 from tester.porcupine.model import Model, NondeterministicModel, Operation, Time
+from tester.porcupine.search.contradiction import Contradiction, find_contradiction
 
 __all__ = ["FailedTest", "history_html", "visualize", "visualize_html"]
 

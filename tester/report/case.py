@@ -6,11 +6,11 @@ from collections.abc import Iterable
 from functools import cached_property
 
 from labrpc.base.verdict import Rule, Verdict
-from tester.judge.trace.clerk_run import ClerkRun
-from tester.judge.trace.raft_run import RaftRun
-from tester.judge.trace.run_elements import RAFT, Call, Message, RunTrace
 from tester.report.state.server_states import ServerStates
 from tester.report.topics import topic_of
+from tester.trace.clerk_run import ClerkRun
+from tester.trace.raft_run import RaftRun
+from tester.trace.run_elements import RAFT, Call, Message, RunTrace
 
 __all__ = ["Case"]
 

@@ -9,9 +9,9 @@ from __future__ import annotations
 from labrpc.base.host_names import is_clerk
 from labrpc.base.verdict import Verdict
 from tester.judge.history_clock import CallFinder
-from tester.judge.trace.run_elements import Call, RunTrace
-from tester.porcupine.explain import named_in
-from tester.porcupine.linearization_info import LinearizationInfo
+from tester.porcupine.evidence.explain import named_in
+from tester.porcupine.evidence.linearization_info import LinearizationInfo
+from tester.trace.run_elements import Call, RunTrace
 
 __all__ = ["blamed_calls"]
 

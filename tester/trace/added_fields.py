@@ -12,7 +12,7 @@ from __future__ import annotations
 from typing import Any
 
 from labrpc.wire.codec import Record
-from tester.judge.trace.raft_exchanges import APPEND, INSTALL, Append
+from tester.trace.raft_exchanges import APPEND, INSTALL, Append
 
 __all__ = ["AddedFields", "has_cargo"]
 

@@ -9,8 +9,8 @@ from dataclasses import dataclass
 from itertools import chain
 
 from labrpc.wire.codec import Record
-from tester.judge.trace.payload_decoding import err_of
-from tester.judge.trace.run_elements import Call, Message, RunTrace
+from tester.trace.payload_decoding import err_of
+from tester.trace.run_elements import Call, Message, RunTrace
 
 __all__ = ["ClerkRequest", "ClerkRun"]
 

@@ -13,9 +13,9 @@ from typing import Any
 
 from labrpc.wire.codec import Record
 from labrpc.wire.grpc_frames import Frame, FrameKey
-from tester.judge.trace.packet_text import grpc_frame_of, packet_of
-from tester.judge.trace.payload_decoding import value_of
-from tester.judge.trace.run_elements import GRPC, Message
+from tester.trace.packet_text import grpc_frame_of, packet_of
+from tester.trace.payload_decoding import value_of
+from tester.trace.run_elements import GRPC, Message
 
 __all__ = ["GrpcMessages"]
 

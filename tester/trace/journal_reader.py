@@ -31,15 +31,15 @@ from labrpc.wire.journal import (
     Sent,
     Stopped,
 )
-from tester.judge.trace.annotations import End, OpenAnnotations
-from tester.judge.trace.faults import NOT_DRAWN, Detail, Fault, fault_of
-from tester.judge.trace.grpc_messages import GrpcMessages
-from tester.judge.trace.message_text import words
-from tester.judge.trace.payload_decoding import apply_msg, message_body, value_of
-from tester.judge.trace.raft_exchanges import INSTALL
-from tester.judge.trace.raft_history import RaftHistory
-from tester.judge.trace.raft_trace import RaftTrace
-from tester.judge.trace.run_elements import (
+from tester.trace.annotations import End, OpenAnnotations
+from tester.trace.faults import NOT_DRAWN, Detail, Fault, fault_of
+from tester.trace.grpc_messages import GrpcMessages
+from tester.trace.message_text import words
+from tester.trace.payload_decoding import apply_msg, message_body, value_of
+from tester.trace.raft_exchanges import INSTALL
+from tester.trace.raft_history import RaftHistory
+from tester.trace.raft_trace import RaftTrace
+from tester.trace.run_elements import (
     LEFT_OUT,
     RAFT,
     STORE,
@@ -50,8 +50,8 @@ from tester.judge.trace.run_elements import (
     Note,
     RunTrace,
 )
-from tester.judge.trace.shard_holdings import ShardHoldings
-from tester.judge.trace.snapshot_sources import SnapshotSources
+from tester.trace.shard_holdings import ShardHoldings
+from tester.trace.snapshot_sources import SnapshotSources
 
 __all__ = ["Reader", "read"]
 

@@ -19,9 +19,9 @@ from typing import Any, NamedTuple
 
 from labrpc.wire.codec import Record
 from labrpc.wire.journal import Booted, Saved, Saving
-from tester.judge.trace.raft_exchanges import VOTE, Append, Vote
-from tester.judge.trace.run_elements import Message
-from tester.judge.trace.server_trace import ServerTrace
+from tester.trace.raft_exchanges import VOTE, Append, Vote
+from tester.trace.run_elements import Message
+from tester.trace.server_trace import ServerTrace
 
 __all__ = ["KnownLogs", "Leadership", "LogEnd", "SentEntry"]
 

@@ -16,10 +16,10 @@ from typing import Any
 from labrpc.base.host_names import is_clerk
 from labrpc.wire.codec import Record
 from tester.base.text import shortened
-from tester.judge.trace.packet_text import packet_of, packet_text
-from tester.judge.trace.payload_decoding import member_name
-from tester.judge.trace.raft_exchanges import APPEND, INSTALL, VOTE
-from tester.judge.trace.run_elements import GRPC, Message
+from tester.trace.packet_text import packet_of, packet_text
+from tester.trace.payload_decoding import member_name
+from tester.trace.raft_exchanges import APPEND, INSTALL, VOTE
+from tester.trace.run_elements import GRPC, Message
 
 __all__ = [
     "KINDS",

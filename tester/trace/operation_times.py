@@ -13,8 +13,8 @@ from statistics import median
 from typing import Any, NamedTuple
 
 from labrpc.wire.codec import Record
-from tester.judge.trace.payload_decoding import err_of
-from tester.judge.trace.raft_exchanges import Append
+from tester.trace.payload_decoding import err_of
+from tester.trace.raft_exchanges import Append
 
 __all__ = ["PUT", "OperationTimes", "Steps"]
 

@@ -6,8 +6,8 @@ has not seen. A pre-vote is the exception: it carries no vote and no entry, and 
 
 from __future__ import annotations
 
-from tester.judge.trace.raft_exchanges import is_pre_vote
-from tester.judge.trace.run_elements import Message
+from tester.trace.raft_exchanges import is_pre_vote
+from tester.trace.run_elements import Message
 
 __all__ = ["OwnMessages"]
 

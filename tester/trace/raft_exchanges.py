@@ -12,7 +12,7 @@ from collections.abc import Iterator, Sequence
 from typing import Any
 
 from labrpc.wire.codec import Record
-from tester.judge.trace.run_elements import Message
+from tester.trace.run_elements import Message
 
 __all__ = [
     "APPEND",

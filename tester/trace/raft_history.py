@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from tester.judge.trace.raft_trace import RaftTrace, TraceListener
-from tester.judge.trace.run_elements import Message, Progress, RoleSpan, RunTrace
+from tester.trace.raft_trace import RaftTrace, TraceListener
+from tester.trace.run_elements import Message, Progress, RoleSpan, RunTrace
 
 __all__ = ["RaftHistory"]
 

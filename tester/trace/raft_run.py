@@ -14,8 +14,8 @@ from functools import cached_property
 from itertools import accumulate, pairwise
 from typing import Any, NamedTuple
 
-from tester.judge.trace.raft_exchanges import Append, Vote, exchange_of
-from tester.judge.trace.run_elements import Call, Message, Note, RoleSpan, RunTrace
+from tester.trace.raft_exchanges import Append, Vote, exchange_of
+from tester.trace.run_elements import Call, Message, Note, RoleSpan, RunTrace
 
 __all__ = ["ClaimedEntry", "Incarnation", "MessageArrival", "RaftRun"]
 

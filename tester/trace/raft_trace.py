@@ -29,13 +29,13 @@ from labrpc.wire.journal import (
     Sent,
     Stopped,
 )
-from tester.judge.trace.added_fields import AddedFields, has_cargo
-from tester.judge.trace.known_logs import KnownLogs
-from tester.judge.trace.own_messages import OwnMessages
-from tester.judge.trace.payload_decoding import ApplyMsg, apply_msg, message_body, value_of
-from tester.judge.trace.raft_exchanges import METHODS, Append, Vote, exchange_of, pre_vote_term, senders_term, term_of
-from tester.judge.trace.run_elements import Message
-from tester.judge.trace.server_trace import Led, ServerTrace
+from tester.trace.added_fields import AddedFields, has_cargo
+from tester.trace.known_logs import KnownLogs
+from tester.trace.own_messages import OwnMessages
+from tester.trace.payload_decoding import ApplyMsg, apply_msg, message_body, value_of
+from tester.trace.raft_exchanges import METHODS, Append, Vote, exchange_of, pre_vote_term, senders_term, term_of
+from tester.trace.run_elements import Message
+from tester.trace.server_trace import Led, ServerTrace
 
 __all__ = ["RaftTrace", "TraceListener"]
 

@@ -11,8 +11,8 @@ from dataclasses import dataclass, field
 from typing import Any
 
 from labrpc.analysis.recording.recording import ServerState
-from tester.judge.trace.faults import Blocks, Detail, Fault
-from tester.judge.trace.snapshot_sources import SnapshotSource
+from tester.trace.faults import Blocks, Detail, Fault
+from tester.trace.snapshot_sources import SnapshotSource
 
 __all__ = [
     "GRPC",

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from labrpc import SHARDS
 from labrpc.base.host_names import group_of
-from tester.judge.trace.payload_decoding import err_of
-from tester.judge.trace.run_elements import Holding, Message, RunTrace
-from tester.judge.trace.shard_moves import DELETE, FREEZE, INSTALL, move_of
+from tester.trace.payload_decoding import err_of
+from tester.trace.run_elements import Holding, Message, RunTrace
+from tester.trace.shard_moves import DELETE, FREEZE, INSTALL, move_of
 
 __all__ = ["ShardHoldings"]
 

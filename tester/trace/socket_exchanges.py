@@ -7,8 +7,8 @@ from __future__ import annotations
 
 from typing import NamedTuple
 
-from tester.judge.trace.packet_text import grpc_frame_of, packet_of
-from tester.judge.trace.run_elements import Call, Message, RunTrace
+from tester.trace.packet_text import grpc_frame_of, packet_of
+from tester.trace.run_elements import Call, Message, RunTrace
 
 __all__ = ["answers_of_a_session", "outline_of_a_session"]
 

@@ -11,7 +11,7 @@ import random
 import pytest
 
 from tester.engine.graded import graded_tests
-from tester.instructor import mutants
+from tester.instructor.samples import mutants
 from tester.parts import PARTS, packages_of
 from tests.fairness.comparison import ROOT, submission, unfair_gains
 from tests.fairness.features import FEATURES

@@ -14,7 +14,7 @@ from tester.engine.attempt import execute
 from tester.engine.graded import GradedTest, graded_tests
 from tester.engine.result import Result
 from tester.engine.run_spec import RunSpec
-from tester.instructor import mutants
+from tester.instructor.samples import mutants
 from tester.parts import LAB_PACKAGES
 from tests.fairness.features import FEATURES
 

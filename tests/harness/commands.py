@@ -7,7 +7,7 @@ from typing import Any
 import typer.main
 from typer.testing import CliRunner
 
-from kvraft.cli import make_app
+from kvraft.service.cli import make_app
 from tester import cli
 
 

@@ -14,7 +14,7 @@ import sys
 from collections.abc import Sequence
 from pathlib import Path
 
-from labrpc.hosts.sandbox.libc import call
+from labrpc.sandbox.libc import call
 
 __all__ = ["in_container", "unavailable"]
 

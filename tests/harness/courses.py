@@ -7,8 +7,8 @@ from pathlib import Path
 from typing import Any
 
 from tester.base.course_parts import declarations_in
-from tester.course.rules.course_file import course_from, load_course
-from tester.course.rules.course_rules import Rules, rules_of
+from tester.course.settings.course_file import course_from, load_course
+from tester.course.settings.course_rules import Rules, rules_of
 
 
 def rules_in(path: Path | None, **options: Any) -> Rules:

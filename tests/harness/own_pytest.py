@@ -67,10 +67,10 @@ def run_tester(*arguments: str, typed: str = "") -> tuple[int, str]:
     with (
         _as_in_a_new_process(),
         mock.patch.multiple(sys, argv=["tester", *arguments], stdin=io.StringIO(typed), stdout=printed, stderr=printed),
-        mock.patch("tester.tools.hunt.command.run_pytest", run_pytest),
-        mock.patch("tester.tools.replay.request.run_pytest", run_pytest),
-        mock.patch("tester.tools.scenario.command.run_pytest", run_pytest),
-        mock.patch("tester.tools.shrink.command.run_pytest", run_pytest),
+        mock.patch("tester.commands.hunt.command.run_pytest", run_pytest),
+        mock.patch("tester.commands.replay.request.run_pytest", run_pytest),
+        mock.patch("tester.commands.scenario.command.run_pytest", run_pytest),
+        mock.patch("tester.commands.shrink.run_pytest", run_pytest),
         pytest.raises(SystemExit) as ended,
     ):
         cli.main()

@@ -10,13 +10,13 @@ from unittest import mock
 from tester.base.terminal_excerpt import excerpt
 from tester.engine.graded import graded_test
 from tester.engine.run_spec import RunSpec
-from tester.instructor.mutants import Mutant
+from tester.instructor.samples.mutants import Mutant
 from tester.plugin.report import Explained, _notes
-from tester.report.failures.evidence import Evidence
-from tester.report.failures.log_lines import ESCAPES
-from tester.report.failures.report import Report
-from tester.report.failures.report_text import report_text
-from tester.report.failures.short_report import short_report
+from tester.report.compose.evidence import Evidence
+from tester.report.compose.log_lines import ESCAPES
+from tester.report.compose.report import Report
+from tester.report.compose.report_text import report_text
+from tester.report.compose.short_report import short_report
 from tester.report.omissions import STRICT
 from tests.harness.saved_failures import ROOT, SOLUTION, Case, SavedFailure
 from tests.tools.matrix.report_figures import COLUMNS

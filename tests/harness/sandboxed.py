@@ -12,7 +12,7 @@ from pathlib import Path
 from msgspec.structs import asdict
 
 from labrpc.errors import HarnessError, UsageError
-from labrpc.hosts.sandbox.confinement import PROTECTIONS
+from labrpc.sandbox.confinement import PROTECTIONS
 from labrpc.virtual.untrusted_child import Bounds, harmless
 from tester.clusters.run import Options, protections
 from tester.engine.attempt import execute

@@ -6,7 +6,7 @@ from collections.abc import Iterator
 import pytest
 
 from labrpc.hosts import fork_server
-from labrpc.hosts.sandbox import bubblewrap
+from labrpc.sandbox import bubblewrap
 
 
 @contextlib.contextmanager

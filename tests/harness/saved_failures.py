@@ -48,7 +48,7 @@ from tester.engine.graded import graded_test
 from tester.engine.interrupts import TookTooLong
 from tester.engine.risks import assess_risk
 from tester.engine.status import Status
-from tester.report.failures.second_run import SecondRun, second_run
+from tester.report.compose.second_run import SecondRun, second_run
 
 ROOT = Path(__file__).resolve().parents[2]
 FOLDER = ROOT / ".raftlab" / "saved-failures"
@@ -56,12 +56,12 @@ SOLUTION = "mine"
 """The folder of a case that has its solution of the lab."""
 
 _DECIDING = "labrpc", "raftlab", "tester", "tests/labs"
-_NOT_DECIDING = "tester/course/", "tester/instructor/", "tester/plugin/", "tester/report/", "tester/tools/"
+_NOT_DECIDING = "tester/course/", "tester/instructor/", "tester/plugin/", "tester/report/", "tester/commands/"
 """No run of a `Case` executes this code, except for the files in `_ALSO_DECIDING`. A test follows the imports."""
 _ALSO_DECIDING = (
     "tester/report/__init__.py",
-    "tester/report/failures/__init__.py",
-    "tester/report/failures/second_run.py",
+    "tester/report/compose/__init__.py",
+    "tester/report/compose/second_run.py",
     "tester/report/omissions.py",
     "tests/harness/saved_failures.py",
 )

@@ -8,8 +8,8 @@ from typing import Any
 
 from tester.clusters.run import Options, Run
 from tester.engine.graded import graded_test
-from tester.instructor import mutants
-from tester.instructor.planted_changes import Planted
+from tester.instructor.samples import mutants
+from tester.instructor.samples.planted_changes import Planted
 from tests.harness.conftest import ROOT
 
 __all__ = ["attempt", "changed_reference", "plant", "plant_mutant"]

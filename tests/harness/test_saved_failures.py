@@ -31,14 +31,14 @@ DECIDING = [
     "labrpc/analysis/recording/host.py",
     "tester/judge/progress.py",
     "tester/programs/own_class.py",
-    "tester/report/failures/second_run.py",
+    "tester/report/compose/second_run.py",
     "tests/harness/saved_failures.py",
     "tests/labs/data.txt",
 ]
 ONLY_RENDERING = [
     "tester/plugin/report.py",
     "tester/report/causes/leads.py",
-    "tester/report/failures/report.py",
+    "tester/report/compose/report.py",
     "tests/harness/rebuilt_reports.py",
 ]
 
@@ -146,7 +146,7 @@ def test_nothing_is_saved_if_the_lab_was_edited_after_this_process_had_started(c
 
 
 def test_a_failure_whose_second_run_went_wrong_is_not_saved(cache, monkeypatch):
-    monkeypatch.setattr("tester.report.failures.second_run._why_unusable", lambda *_: "took too long")
+    monkeypatch.setattr("tester.report.compose.second_run._why_unusable", lambda *_: "took too long")
 
     assert saved_failure(CASE).second.omissions
     assert not cache.folder.exists()

@@ -55,7 +55,7 @@ def test_ci_fails_where_bubblewrap_is_installed_but_namespaces_are_refused(pytes
     pytester.makefile("", bwrap="#!/bin/sh\necho 'bwrap: Permission denied' >&2; exit 1").chmod(0o755)
     monkeypatch.setenv("PATH", str(pytester.path), prepend=os.pathsep)
     monkeypatch.setenv("PYTHONPATH", str(ROOT))
-    tests = ROOT / "tests/harness/labrpc/hosts/sandbox/test_sandbox.py"
+    tests = ROOT / "tests/harness/labrpc/sandbox/test_sandbox.py"
 
     result = pytester.runpytest_subprocess(
         "-ptests.harness.suite", "-pno:cacheprovider", "--strict-skips", "-n0", tests, "-k", "fork_server_sees"

@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 import typer.main
 
-from kvraft.cli import make_app
+from kvraft.service.cli import make_app
 from tester import cli
 from tester.engine.graded import graded_tests
 from tester.parts import PARTS
@@ -116,7 +116,7 @@ def test_make_test_runs_a_graded_test_of_each_part():
         ("./tester/instructor/results/", "tests/harness/tester/instructor/results"),
         ("tester/instructor/results/write_results.py", "tests/harness/tester/instructor/results"),
         ("tester/report/causes", "tests/harness/tester/report"),
-        ("tester/course/runs", "tests/harness/tester/instructor/term/test_exceptions.py"),
+        ("tester/course/grading", "tests/harness/tester/instructor/roster/test_exceptions.py"),
         ("shardkv", "tests/labs/test_5a_shards.py"),
     ],
     ids=["a folder", "as a shell completes it", "a file", "no folder of tests", "an importer", "graded tests"],

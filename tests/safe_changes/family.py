@@ -21,7 +21,7 @@ from tester.clusters.run import Options
 from tester.engine.attempt import execute
 from tester.engine.result import Result, warnings_of
 from tester.engine.run_spec import RunSpec
-from tester.instructor.planted_changes import ChangedSolution, Replacement
+from tester.instructor.samples.planted_changes import ChangedSolution, Replacement
 from tests.harness.conftest import ROOT
 from tests.harness.solutions import NOT_OF_THE_LAB
 

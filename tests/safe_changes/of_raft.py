@@ -6,7 +6,7 @@ that asks for the entries from `index` on.
 
 from __future__ import annotations
 
-from tester.instructor.planted_changes import Replacement
+from tester.instructor.samples.planted_changes import Replacement
 from tests.safe_changes.family import Family, Place
 
 __all__ = ["RAFT"]

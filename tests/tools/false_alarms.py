@@ -27,8 +27,8 @@ from tester.course.commands import as_command, say
 from tester.engine.graded import graded_tests
 from tester.engine.interrupts import STOPPED
 from tester.engine.run_spec import RunSpec
-from tester.instructor import correct_designs
-from tester.instructor.correct_designs import REFERENCE, Variant
+from tester.instructor.samples import correct_designs
+from tester.instructor.samples.correct_designs import REFERENCE, Variant
 from tester.parts import PARTS
 from tests.tools.markdown import markdown_table
 from tests.tools.matrix.kept_results import Known, Results, StoredRun

@@ -18,8 +18,8 @@ from tester.clusters.run import Options, reference_root
 from tester.course.commands import as_command, say, say_stopped
 from tester.engine.graded import graded_tests
 from tester.engine.interrupts import STOPPED
-from tester.instructor import mutants
-from tester.instructor.mutants import Mutant
+from tester.instructor.samples import mutants
+from tester.instructor.samples.mutants import Mutant
 from tester.parts import PARTS
 from tests.tools.matrix.kept_results import Known, Results
 from tests.tools.matrix.measure_reports import with_reports

@@ -13,9 +13,9 @@ from typing import Annotated, Any
 
 import typer
 
-from kvraft.bench import report
-from kvraft.bench.machine import cpu_seconds, fsync_times, load_average, machine_facts, memory_bytes
 from kvraft.load import Load, LoadFailed, Result, run
+from kvraft.service.bench import report
+from kvraft.service.bench.machine import cpu_seconds, fsync_times, load_average, machine_facts, memory_bytes
 from kvraft.service.client import Client
 from kvraft.service.node.settings import parse_peers
 from kvraft.service.process.cluster import START_SECONDS, Cluster, node_ports, node_processes

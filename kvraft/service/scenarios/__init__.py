@@ -17,7 +17,7 @@
     display.py                     the plan and the result on the terminal
     commands.py                    the command line
 
-The plans, the figures, the live screen and the page are in `tester.scenario`, which `tester scenario` uses too.
+The plans, the figures, the live screen and the page are in `tester.load`, which `tester scenario` uses too.
 
 This package is a tool for testing, and for operators of the service. Nothing in kvraft.service depends on it.
 """

@@ -11,13 +11,13 @@ from typing import Annotated
 
 import typer
 
-from kvraft.scenarios.display import moment_of, print_outcome, print_plan
-from kvraft.scenarios.driver import Options, Run
 from kvraft.service.node.settings import check_reads
 from kvraft.service.process import display
 from kvraft.service.process.cluster import reserved_for_metrics
 from kvraft.service.process.exits import one_line_errors
 from kvraft.service.process.options import parse_election, with_fields
+from kvraft.service.scenarios.display import moment_of, print_outcome, print_plan
+from kvraft.service.scenarios.driver import Options, Run
 from labrpc.base.output_paths import (
     DASH_HELP,
     STDOUT,
@@ -28,10 +28,10 @@ from labrpc.base.output_paths import (
     write_output,
 )
 from labrpc.errors import UsageError
-from tester.scenario.outcome import Outcome
-from tester.scenario.plans import SCENARIOS
-from tester.scenario.report import write_report
-from tester.scenario.screen import Screen
+from tester.load.outcome import Outcome
+from tester.load.plans import SCENARIOS
+from tester.load.report import write_report
+from tester.load.screen import Screen
 
 __all__ = ["register", "run_scenario"]
 

@@ -16,10 +16,10 @@ import grpc
 import grpc.aio
 
 from kvraft.load import Recorded
-from kvraft.scenarios.recording import Recording
 from kvraft.service import kvraft_pb2 as pb
 from kvraft.service import kvraft_pb2_grpc as rpc
 from kvraft.service.net.channels import channel_options
+from kvraft.service.scenarios.recording import Recording
 
 __all__ = ["Probes"]
 

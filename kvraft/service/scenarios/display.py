@@ -8,13 +8,13 @@ from rich.console import Console
 from rich.table import Table
 from rich.text import Text
 
-from kvraft.scenarios.driver import Run
-from kvraft.scenarios.faults import describe
 from kvraft.service.process.display import new_table
-from tester.scenario.outcome import Outcome
-from tester.scenario.plans import Step
-from tester.scenario.recoveries import Happened
-from tester.scenario.screen import Moment, ServerState
+from kvraft.service.scenarios.driver import Run
+from kvraft.service.scenarios.faults import describe
+from tester.load.outcome import Outcome
+from tester.load.plans import Step
+from tester.load.recoveries import Happened
+from tester.load.screen import Moment, ServerState
 
 __all__ = ["moment_of", "print_outcome", "print_plan"]
 

@@ -21,21 +21,21 @@ from typing import Any, TypeVar
 
 from kvraft.load import Load, Recorded, Second
 from kvraft.load import run as run_load
-from kvraft.scenarios.direct_reads import Probes
-from kvraft.scenarios.faults import FAULTS, describe
-from kvraft.scenarios.network import Counts, Network
-from kvraft.scenarios.nodes import NodeProgram, Nodes
-from kvraft.scenarios.recording import Recording
-from kvraft.scenarios.recovery_promise import CLIENT_SECONDS, promise_of_recovery
-from kvraft.scenarios.verdict import Checked, check
 from kvraft.service.client import Client, Refused, Unavailable
 from kvraft.service.process.cluster import last_words, node_ports
 from kvraft.service.process.signals import stopped_by_signals
+from kvraft.service.scenarios.direct_reads import Probes
+from kvraft.service.scenarios.faults import FAULTS, describe
+from kvraft.service.scenarios.network import Counts, Network
+from kvraft.service.scenarios.nodes import NodeProgram, Nodes
+from kvraft.service.scenarios.recording import Recording
+from kvraft.service.scenarios.recovery_promise import CLIENT_SECONDS, promise_of_recovery
+from kvraft.service.scenarios.verdict import Checked, check
 from labrpc.errors import HarnessError, UsageError
-from tester.scenario.backlog import Backlog
-from tester.scenario.outcome import NO_LOST_WRITE, Outcome, Promise
-from tester.scenario.plans import Scenario, Step, make_plan
-from tester.scenario.recoveries import Happened, calm_seconds, judge_recoveries
+from tester.load.backlog import Backlog
+from tester.load.outcome import NO_LOST_WRITE, Outcome, Promise
+from tester.load.plans import Scenario, Step, make_plan
+from tester.load.recoveries import Happened, calm_seconds, judge_recoveries
 
 __all__ = ["Options", "Run"]
 
@@ -80,7 +80,7 @@ class Options:
     value_bytes: int = 40
     election: tuple[float, float] = (0.3, 0.6)
     recover_within: float = 10.0
-    module: str = "kvraft.scenarios.faulty_node"
+    module: str = "kvraft.service.scenarios.faulty_node"
     read_share: float = 0.5
     upgrade_from: str | None = None
     metrics_port: int = 0
@@ -296,7 +296,7 @@ class Run:
         if not self.options.metrics_port:
             return {}
         return {
-            "connect": "kvraft.scenarios.measured_clients:connect",
+            "connect": "kvraft.service.scenarios.measured_clients:connect",
             "options": {"metrics_port": self.options.client_metrics_port},
         }
 

@@ -11,10 +11,10 @@ from collections.abc import Callable, Iterator
 from dataclasses import dataclass
 from typing import Any, Protocol
 
-from kvraft.scenarios import member_changes
-from kvraft.scenarios.network import CLIENTS, Network
-from kvraft.scenarios.nodes import Nodes
-from tester.scenario.plans import Step
+from kvraft.service.scenarios import member_changes
+from kvraft.service.scenarios.network import CLIENTS, Network
+from kvraft.service.scenarios.nodes import Nodes
+from tester.load.plans import Step
 
 __all__ = ["FAULTS", "Fault", "World", "describe"]
 

@@ -18,8 +18,6 @@ import time
 from pathlib import Path
 from typing import Any
 
-from kvraft.scenarios.clock import SkewedClock
-from kvraft.scenarios.disk import BadDisk, FaultyFiles
 from kvraft.service.consensus.events import Listener
 from kvraft.service.consensus.timing import Timing
 from kvraft.service.node.node import Node
@@ -27,6 +25,8 @@ from kvraft.service.node.settings import Settings
 from kvraft.service.process.event_loop import run
 from kvraft.service.process.joining import join
 from kvraft.service.process.serve import log_to_stderr, serve
+from kvraft.service.scenarios.clock import SkewedClock
+from kvraft.service.scenarios.disk import BadDisk, FaultyFiles
 from labrpc.base.child_processes import die_with_parent
 
 __all__ = ["Surroundings", "main"]

@@ -9,8 +9,8 @@ import contextlib
 import time
 from collections.abc import Callable, Iterator
 
-from kvraft.scenarios.nodes import Nodes
 from kvraft.service.client import Client, Member, Refused, Unavailable
+from kvraft.service.scenarios.nodes import Nodes
 from labrpc.errors import HarnessError
 
 __all__ = ["lost", "removed"]

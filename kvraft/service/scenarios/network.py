@@ -16,8 +16,8 @@ from dataclasses import replace
 from pathlib import Path
 from typing import Any, NamedTuple
 
-from kvraft.scenarios.proxy import PLAIN, Conditions, as_json
 from kvraft.service.process.signals import wait_or_kill
+from kvraft.service.scenarios.proxy import PLAIN, Conditions, as_json
 from labrpc.errors import HarnessError
 
 __all__ = ["CLIENTS", "Counts", "Network"]
@@ -58,7 +58,7 @@ class Network:
         self.ends = [str(number) for number in range(len(addresses))]
         self._mu = threading.Lock()
         self._proxy = subprocess.Popen(
-            [sys.executable, "-m", "kvraft.scenarios.proxy", *([] if folder is None else [str(folder)])],
+            [sys.executable, "-m", "kvraft.service.scenarios.proxy", *([] if folder is None else [str(folder)])],
             stdin=subprocess.PIPE,
             stdout=subprocess.PIPE,
             start_new_session=True,  # so that Ctrl-C reaches only the driver, which ends it in order

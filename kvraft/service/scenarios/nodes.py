@@ -20,10 +20,10 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import IO, Any
 
-from kvraft.grpc_environment import grpc_environment
-from kvraft.scenarios.network import Network
+from kvraft.service.grpc_environment import grpc_environment
 from kvraft.service.process.cluster import last_words
 from kvraft.service.process.signals import wait_or_kill
+from kvraft.service.scenarios.network import Network
 
 __all__ = ["NodeProgram", "Nodes", "Seen"]
 
@@ -35,13 +35,13 @@ class NodeProgram:
     """The program of the nodes, and its settings.
 
     Attributes:
-        module: the module for `python -m`. It gets one argument, like kvraft.scenarios.faulty_node.
+        module: the module for `python -m`. It gets one argument, like kvraft.service.scenarios.faulty_node.
         heartbeat, election, reads, snapshot_bytes: as for `kvraft serve`.
         earlier: a folder with the packages of an earlier release, which a node runs until it is upgraded.
         metrics_ports: the port of the metrics for each place, or none at all.
     """
 
-    module: str = "kvraft.scenarios.faulty_node"
+    module: str = "kvraft.service.scenarios.faulty_node"
     heartbeat: float = 0.05
     election: tuple[float, float] = (0.3, 0.6)
     reads: str = "index"
@@ -57,7 +57,7 @@ class Seen:
     Attributes:
         state: "up", "down", "paused", or "starting" until its first report.
         heard_at: when the report came, as time.monotonic().
-        surroundings: the settings of its disk, clock and processor; see kvraft.scenarios.faulty_node.
+        surroundings: the settings of its disk, clock and processor; see kvraft.service.scenarios.faulty_node.
     """
 
     state: str = "down"

@@ -7,9 +7,9 @@ A link is everything that one node sends to another, on any connection, so a fau
 a connection bytes keep their order, and none is lost, as TCP guarantees. When a black hole ends, the bytes that it held
 back come through, unless the connection was closed meanwhile.
 
-`Proxy` runs on an event loop. `python -m kvraft.scenarios.proxy` runs one as a process, which reads commands as lines
-of JSON from its stdin (`Network` writes them), and exits when stdin closes. If stdin closes without a "bye" command,
-the parent process has died, and the proxy removes the folder of the run.
+`Proxy` runs on an event loop. `python -m kvraft.service.scenarios.proxy` runs one as a process, which reads commands
+as lines of JSON from its stdin (`Network` writes them), and exits when stdin closes. If stdin closes without a "bye"
+command, the parent process has died, and the proxy removes the folder of the run.
 """
 
 from __future__ import annotations

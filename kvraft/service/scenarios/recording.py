@@ -16,7 +16,7 @@ import msgspec
 
 from kvraft.load import ANSWERS, Recorded
 from tester.histories.history_file import Line, header
-from tester.scenario.load_statistics import LoadStatistics
+from tester.load.load_statistics import LoadStatistics
 
 __all__ = ["Acknowledged", "Recording"]
 

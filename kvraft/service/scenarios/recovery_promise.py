@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from tester.scenario.outcome import Promise
-from tester.scenario.recoveries import Happened
+from tester.load.outcome import Promise
+from tester.load.recoveries import Happened
 
 __all__ = ["CLIENT_SECONDS", "held_up_for", "promise_of_recovery"]
 

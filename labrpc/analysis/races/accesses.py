@@ -1,4 +1,4 @@
-"""The hooks that instrumented code calls at each memory access; see `labrpc.hosts.code.observed_accesses`.
+"""The hooks that instrumented code calls at each memory access; see `labrpc.compiler.observed_accesses`.
 
 The hooks catch `RecursionError`, so that they need no more stack than a preemption point does.
 """
@@ -13,7 +13,7 @@ from labrpc.analysis.races.library_calls import LibraryCalls
 from labrpc.analysis.races.memory import BORN, Memory
 from labrpc.analysis.races.places import READ_ALL, READ_ITEM, READ_SIZE, RESIZE, WRITE_ALL, WRITE_ITEM
 from labrpc.analysis.races.shadows import KEYED, OBJECT, SEQUENCE, VIEW
-from labrpc.hosts.code.access_sites import IN_PLACE, INITIALIZES, MARKED
+from labrpc.compiler.access_sites import IN_PLACE, INITIALIZES, MARKED
 from labrpc.virtual.host import Host
 
 __all__ = ["access_hooks"]

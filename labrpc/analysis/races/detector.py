@@ -1,4 +1,4 @@
-"""The race detector of one host. It implements `labrpc.virtual.observer.Observer`."""
+"""The race detector of one host. It implements `labrpc.machine.observer.Observer`."""
 
 from __future__ import annotations
 
@@ -9,8 +9,8 @@ from typing import Any
 from labrpc.analysis.races.accesses import access_hooks
 from labrpc.analysis.races.clocks import Clock, ThreadClock
 from labrpc.analysis.races.memory import CLOCK, Memory
-from labrpc.hosts.code.access_sites import MARKED, OF_THE_LAB
-from labrpc.virtual.green_thread import GreenThread
+from labrpc.compiler.access_sites import MARKED, OF_THE_LAB
+from labrpc.machine.green_thread import GreenThread
 from labrpc.virtual.host import Host
 from labrpc.wire.races import Race
 

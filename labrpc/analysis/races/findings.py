@@ -7,8 +7,8 @@ from types import CodeType, FrameType
 from typing import Any
 
 from labrpc.analysis.races.places import Place, Record
-from labrpc.hosts.code.access_sites import CLAIMS, CLEARS, MARKED, OF_THE_LAB, SETS, Site
-from labrpc.virtual import diagnosis
+from labrpc.compiler.access_sites import CLAIMS, CLEARS, MARKED, OF_THE_LAB, SETS, Site
+from labrpc.machine import diagnosis
 from labrpc.virtual.host import Host
 from labrpc.wire.races import Access, Caller, Race
 

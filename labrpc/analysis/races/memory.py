@@ -22,7 +22,7 @@ from labrpc.analysis.races.places import (
     pruned,
 )
 from labrpc.analysis.races.shadows import KEYED, OBJECT, SEQUENCE, VIEW, Kinds, Shadows, class_with, is_computed
-from labrpc.hosts.code.access_sites import CLEARS, INITIALIZES, MARKED, SETS
+from labrpc.compiler.access_sites import CLEARS, INITIALIZES, MARKED, SETS
 from labrpc.virtual.host import Host
 
 __all__ = ["BORN", "CLOCK", "Memory"]

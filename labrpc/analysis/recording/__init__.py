@@ -1,6 +1,6 @@
 """Records what the code under test does in a repeated run: how its fields change, and which lines cause each event.
 
-    labrpc.hosts.code.recorded_lines --calls--> host.py --> fields.py --> Recording --> reports and pages
+    labrpc.compiler.recorded_lines --calls--> host.py --> fields.py --> Recording --> reports and pages
 
 recording.py       the recorded data
 host.py            virtual hosts that record

@@ -16,7 +16,7 @@ import msgspec
 from labrpc.analysis.races.detector import Detector
 from labrpc.analysis.recording import transfer
 from labrpc.analysis.recording.host import Recorder
-from labrpc.hosts.code.bundle import CodeBundle
+from labrpc.compiler.bundle import CodeBundle
 from labrpc.hosts.host_base import HostBase
 from labrpc.virtual import recursion_limit
 from labrpc.virtual.step_machine import Step, StepFrame, StepMachine

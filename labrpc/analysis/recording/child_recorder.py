@@ -18,8 +18,8 @@ from labrpc.analysis.recording import child, transfer
 from labrpc.analysis.recording.grpc_origins import is_socket_data
 from labrpc.analysis.recording.host import Recorder
 from labrpc.base.verdict import Verdict
+from labrpc.compiler.bundle import CodeBundle
 from labrpc.errors import CodeFault
-from labrpc.hosts.code.bundle import CodeBundle
 from labrpc.storage.persister import Contents
 from labrpc.virtual.processes import ChildProcess, ProcessMachines, encoded
 from labrpc.virtual.step_machine import Step, StepFrame

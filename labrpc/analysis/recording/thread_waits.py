@@ -7,10 +7,10 @@ from types import FrameType
 from typing import NamedTuple
 
 from labrpc.analysis.recording.recording import Origin
-from labrpc.hosts.coroutines import waiting_tasks
-from labrpc.hosts.thread_states import site_of
-from labrpc.virtual import diagnosis
-from labrpc.virtual.green_thread import SLEEPS, STALLED, GreenThread
+from labrpc.machine import diagnosis
+from labrpc.machine.coroutines import waiting_tasks
+from labrpc.machine.green_thread import SLEEPS, STALLED, GreenThread
+from labrpc.machine.thread_states import site_of
 from labrpc.virtual.host import Host
 
 __all__ = ["ThreadWaits", "Wait"]

@@ -37,7 +37,7 @@ class Handed(NamedTuple):
 
 
 class Seen(Struct, gc=False):
-    """A trail entry: the statement `key` read or computed a value; see `labrpc.hosts.code.recorded_values`.
+    """A trail entry: the statement `key` read or computed a value; see `labrpc.compiler.recorded_values`.
 
     Attributes:
         value: a number, a bool or None is stored unchanged, other data as text, and non-data (such as a lock) as "".
@@ -74,7 +74,7 @@ class Turn(NamedTuple):
 class Trail(list[Any]):
     """Everything that one incarnation did, in order. Each entry is one of:
 
-    - the key of a statement that begins, or `ENTER` or `LEAVE` of `labrpc.hosts.code.recorded_lines`;
+    - the key of a statement that begins, or `ENTER` or `LEAVE` of `labrpc.compiler.recorded_lines`;
     - an access, as a plain tuple; see `Observer.list_accesses`;
     - a `Change`, a `Handed`, a `Received`, a `Seen`, a `Woke` or a `Yielded`.
 

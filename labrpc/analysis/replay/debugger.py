@@ -19,16 +19,16 @@ from collections.abc import Callable, Iterator, Sequence
 from types import CodeType, FrameType
 from typing import Any, NamedTuple, cast
 
+from labrpc.analysis.replay.pdb_prompt import Prompt
 from labrpc.base import context
 from labrpc.base.decision_ledger import Ledger
 from labrpc.base.host_names import host_title
 from labrpc.base.thread_names import thread_title
+from labrpc.compiler.bundle import CodeBundle
 from labrpc.errors import UsageError
-from labrpc.hosts.code.bundle import CodeBundle
-from labrpc.virtual import diagnosis
-from labrpc.virtual.green_thread import GreenThread
+from labrpc.machine import diagnosis
+from labrpc.machine.green_thread import GreenThread
 from labrpc.virtual.host import Host
-from labrpc.virtual.pdb_prompt import Prompt
 from labrpc.virtual.recursion_limit import deeper
 from labrpc.virtual.step_machine import Step
 from labrpc.wire import frames

@@ -20,8 +20,8 @@ from typing import IO, Any, NamedTuple
 
 import msgspec
 
+from labrpc.base.project import Project
 from labrpc.errors import UsageError
-from labrpc.hosts.code.project import Project
 from labrpc.storage.files import replacing
 from labrpc.virtual import interpreter_state, recursion_limit
 from labrpc.virtual.step_machine import Step, StepMachine, StepMachines

@@ -6,12 +6,12 @@ import contextlib
 from collections.abc import Callable, Coroutine, Sequence
 from typing import Any, NoReturn
 
-from labrpc.virtual.grpc import operations as ops
-from labrpc.virtual.grpc.calls import Call, ClientCall
-from labrpc.virtual.grpc.channels import Channel, ConnectivityState
-from labrpc.virtual.grpc.core import current_core, refuse
-from labrpc.virtual.grpc.settings import GivenOptions
-from labrpc.virtual.kernel import current_host
+from labrpc.machine.grpc import operations as ops
+from labrpc.machine.grpc.calls import Call, ClientCall
+from labrpc.machine.grpc.channels import Channel, ConnectivityState
+from labrpc.machine.grpc.core import current_core, refuse
+from labrpc.machine.grpc.settings import GivenOptions
+from labrpc.machine.kernel import current_host
 from labrpc.wire.grpc_frames import Code, Status
 
 __all__ = [

@@ -7,14 +7,14 @@ import inspect
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from typing import Any, NamedTuple, NoReturn
 
-from labrpc.virtual.grpc import operations as ops
-from labrpc.virtual.grpc.aio_channels import AbortError, LoopEvents, UsageError, host_asyncio, perform, refuse_stream
-from labrpc.virtual.grpc.calls import ServerCall
-from labrpc.virtual.grpc.core import current_core
-from labrpc.virtual.grpc.python_layer import deserialized, reply_serializer, serialized, warn_of
-from labrpc.virtual.grpc.servers import Listener
-from labrpc.virtual.grpc.settings import GivenOptions, Options
-from labrpc.virtual.kernel import current_host
+from labrpc.machine.grpc import operations as ops
+from labrpc.machine.grpc.aio_channels import AbortError, LoopEvents, UsageError, host_asyncio, perform, refuse_stream
+from labrpc.machine.grpc.calls import ServerCall
+from labrpc.machine.grpc.core import current_core
+from labrpc.machine.grpc.python_layer import deserialized, reply_serializer, serialized, warn_of
+from labrpc.machine.grpc.servers import Listener
+from labrpc.machine.grpc.settings import GivenOptions, Options
+from labrpc.machine.kernel import current_host
 from labrpc.wire.grpc_frames import Code
 
 __all__ = ["AioServer"]

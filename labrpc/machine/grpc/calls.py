@@ -11,10 +11,10 @@ from collections import deque
 from collections.abc import Sequence
 from typing import Literal, NamedTuple
 
-from labrpc.virtual.grpc import operations as ops
-from labrpc.virtual.grpc.connections import Connection
-from labrpc.virtual.grpc.core import Core, Timer
-from labrpc.virtual.grpc.settings import Options
+from labrpc.machine.grpc import operations as ops
+from labrpc.machine.grpc.connections import Connection
+from labrpc.machine.grpc.core import Core, Timer
+from labrpc.machine.grpc.settings import Options
 from labrpc.wire.codec import CodecError, Record, decode_record, encode
 from labrpc.wire.grpc_frames import Code, Frame, Pairs, Status
 from labrpc.wire.protobuf_values import is_protobuf_message, record_of

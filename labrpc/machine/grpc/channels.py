@@ -14,15 +14,15 @@ import errno
 import socket
 from collections.abc import Callable, Sequence
 
+from labrpc.machine.grpc import operations as ops
+from labrpc.machine.grpc.calls import ClientCall
+from labrpc.machine.grpc.connections import Connection
+from labrpc.machine.grpc.core import Core, Timer, current_core
+from labrpc.machine.grpc.settings import GivenOptions, Options, address_of
+from labrpc.machine.sockets.endpoints import Address, Endpoint
+from labrpc.machine.sockets.open_sockets import StreamSocket
+from labrpc.machine.sockets.stack import ANY, LOOPBACK
 from labrpc.storage.file_system.constants import O_NONBLOCK
-from labrpc.virtual.grpc import operations as ops
-from labrpc.virtual.grpc.calls import ClientCall
-from labrpc.virtual.grpc.connections import Connection
-from labrpc.virtual.grpc.core import Core, Timer, current_core
-from labrpc.virtual.grpc.settings import GivenOptions, Options, address_of
-from labrpc.virtual.sockets.endpoints import Address, Endpoint
-from labrpc.virtual.sockets.open_sockets import StreamSocket
-from labrpc.virtual.sockets.stack import ANY, LOOPBACK
 from labrpc.wire.grpc_frames import Code, Frame
 
 __all__ = ["Batches", "Channel", "ConnectivityState"]

@@ -8,9 +8,9 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Protocol, cast
 
-from labrpc.virtual.grpc.core import Core
-from labrpc.virtual.sockets.endpoints import Channel
-from labrpc.virtual.sockets.open_sockets import OpenSocket
+from labrpc.machine.grpc.core import Core
+from labrpc.machine.sockets.endpoints import Channel
+from labrpc.machine.sockets.open_sockets import OpenSocket
 from labrpc.wire.frames import GRPC_SEGMENT
 from labrpc.wire.grpc_frames import Code, Frame, decode_frame, segment_of
 from labrpc.wire.socket_messages import Splitter

@@ -8,10 +8,10 @@ from collections.abc import Callable
 from typing import Any, NoReturn
 
 from labrpc.errors import UsageError
-from labrpc.virtual.kernel import current_host
-from labrpc.virtual.sockets.endpoints import Endpoint
-from labrpc.virtual.sockets.stack import stack_of
-from labrpc.virtual.stdlib.time import HostTime
+from labrpc.machine.kernel import current_host
+from labrpc.machine.sockets.endpoints import Endpoint
+from labrpc.machine.sockets.stack import stack_of
+from labrpc.machine.virtual_stdlib.time import HostTime
 from labrpc.wire.grpc_frames import NOTE_TAG
 
 __all__ = ["Core", "Timer", "current_core", "refuse"]

@@ -6,12 +6,12 @@ from collections.abc import Callable
 from types import ModuleType, SimpleNamespace
 from typing import Any, NoReturn
 
-from labrpc.virtual.grpc import aio_channels, operations
-from labrpc.virtual.grpc.aio_servers import AioServer
-from labrpc.virtual.grpc.channels import Channel, ConnectivityState
-from labrpc.virtual.grpc.core import refuse
-from labrpc.virtual.grpc.python_layer import adapt, import_generated
-from labrpc.virtual.grpc.servers import Server
+from labrpc.machine.grpc import aio_channels, operations
+from labrpc.machine.grpc.aio_servers import AioServer
+from labrpc.machine.grpc.channels import Channel, ConnectivityState
+from labrpc.machine.grpc.core import refuse
+from labrpc.machine.grpc.python_layer import adapt, import_generated
+from labrpc.machine.grpc.servers import Server
 from labrpc.wire.grpc_frames import Code
 
 __all__ = ["adapt", "import_generated", "module_for"]

@@ -12,9 +12,9 @@ from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass
 from typing import Any, ClassVar, NamedTuple, Protocol
 
-from labrpc.virtual.green_thread import GreenThread
-from labrpc.virtual.kernel import current_host
-from labrpc.virtual.stdlib.time import HostTime
+from labrpc.machine.green_thread import GreenThread
+from labrpc.machine.kernel import current_host
+from labrpc.machine.virtual_stdlib.time import HostTime
 from labrpc.wire.grpc_frames import Code, FrameKey, Pairs, Status
 
 __all__ = [

@@ -9,9 +9,9 @@ from collections.abc import Callable
 from types import ModuleType
 from typing import Any
 
-from labrpc.virtual.grpc.core import refuse
-from labrpc.virtual.grpc.operations import Incoming, Outgoing
-from labrpc.virtual.kernel import current_host
+from labrpc.machine.grpc.core import refuse
+from labrpc.machine.grpc.operations import Incoming, Outgoing
+from labrpc.machine.kernel import current_host
 
 __all__ = ["adapt", "deserialized", "import_generated", "reply_serializer", "serialized", "warn_of"]
 
@@ -118,7 +118,7 @@ class _Logger:
 
 
 def adapt(module: ModuleType) -> None:
-    """Patches one of grpcio's modules after its import. `labrpc.hosts.code.libraries.grpcio` has checked the names."""
+    """Patches one of grpcio's modules after its import. `labrpc.machine.libraries.grpcio` has checked the names."""
     names = vars(module)
     names["_LOGGER"] = _Logger(names["_LOGGER"])
     if {"_unary_response_in_pool", "_stream_response_in_pool"} <= names.keys():

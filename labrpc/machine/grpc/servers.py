@@ -7,14 +7,14 @@ from collections import deque
 from collections.abc import Callable
 from typing import NamedTuple, cast
 
-from labrpc.virtual.grpc import operations as ops
-from labrpc.virtual.grpc.calls import ServerCall
-from labrpc.virtual.grpc.connections import Connection
-from labrpc.virtual.grpc.core import current_core, refuse
-from labrpc.virtual.grpc.settings import GivenOptions, Options, address_of
-from labrpc.virtual.sockets.endpoints import Endpoint, ListeningPort
-from labrpc.virtual.sockets.open_sockets import StreamSocket
-from labrpc.virtual.sockets.stack import ANY
+from labrpc.machine.grpc import operations as ops
+from labrpc.machine.grpc.calls import ServerCall
+from labrpc.machine.grpc.connections import Connection
+from labrpc.machine.grpc.core import current_core, refuse
+from labrpc.machine.grpc.settings import GivenOptions, Options, address_of
+from labrpc.machine.sockets.endpoints import Endpoint, ListeningPort
+from labrpc.machine.sockets.open_sockets import StreamSocket
+from labrpc.machine.sockets.stack import ANY
 from labrpc.wire.grpc_frames import Code, Frame, Status
 
 __all__ = ["Listener", "Server"]

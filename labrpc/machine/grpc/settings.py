@@ -6,10 +6,10 @@ import ipaddress
 import re
 from collections.abc import Iterable
 
-from labrpc.virtual.grpc.core import refuse
-from labrpc.virtual.grpc.operations import text_of
-from labrpc.virtual.kernel import current_host
-from labrpc.virtual.sockets.endpoints import Address
+from labrpc.machine.grpc.core import refuse
+from labrpc.machine.grpc.operations import text_of
+from labrpc.machine.kernel import current_host
+from labrpc.machine.sockets.endpoints import Address
 
 __all__ = ["GivenOptions", "Options", "address_of"]
 

@@ -13,8 +13,8 @@ from types import CoroutineType, FunctionType, ModuleType, SimpleNamespace
 from typing import Any
 
 from labrpc.base import context
-from labrpc.hosts.code.libraries.refused import ADVICE, refusal
-from labrpc.hosts.code.stdlib import files
+from labrpc.machine.libraries.refused import ADVICE, refusal
+from labrpc.machine.stdlib import files
 
 __all__ = ["complete", "confine_finalizers", "ignore_errors_of_garbage", "replacement"]
 

@@ -12,11 +12,11 @@ from pathlib import Path
 from types import ModuleType
 from typing import Any
 
-from labrpc.hosts.code.allowed_modules import ALLOWED, OVERLAYS
-from labrpc.hosts.code.host_modules import adapt_package
-from labrpc.hosts.code.libraries import adapted, grpcio, protobuf_fields, real_machine, refused
-from labrpc.hosts.code.libraries.quiet_refusals import QuietRefusals
-from labrpc.hosts.code.project import Project, is_generated, is_within
+from labrpc.base.project import Project, is_generated, is_within
+from labrpc.machine.allowed_modules import ALLOWED, OVERLAYS
+from labrpc.machine.host_modules import adapt_package
+from labrpc.machine.libraries import adapted, grpcio, protobuf_fields, real_machine, refused
+from labrpc.machine.libraries.quiet_refusals import QuietRefusals
 
 __all__ = ["Libraries"]
 

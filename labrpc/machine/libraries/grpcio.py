@@ -1,6 +1,6 @@
 """Decides whether a host can run the installed grpcio, and gives it a replacement for grpcio's native module.
 
-The replacement, `labrpc.virtual.grpc`, depends on names that are private to grpcio. Any version that has these names is
+The replacement, `labrpc.machine.grpc`, depends on names that are private to grpcio. Any version that has these names is
 accepted. With another version, a program can still import `grpc`, but the run fails when the program uses it.
 """
 
@@ -12,7 +12,7 @@ from pathlib import Path
 from types import ModuleType
 from typing import Any
 
-from labrpc.hosts.code.libraries import refused
+from labrpc.machine.libraries import refused
 
 __all__ = ["NEWEST_TESTED", "OLDEST_TESTED", "complete", "replacement"]
 
@@ -47,10 +47,12 @@ def replacement(host: Any, full: str) -> ModuleType | None:
 
 def complete(host: Any, full: str, module: ModuleType) -> None:
     """Patches the host's own copy of module `full` after its import, if the simulator needs to."""
+    from labrpc.machine.grpc import python_layer  # imported late, since most runs do not need it
+
     if full in _PATCHED and "_LOGGER" in vars(module):  # a stub of a refused version has no globals
-        host.loader.simulated_grpc().adapt(module)
+        python_layer.adapt(module)
     elif full == "grpc._runtime_protos" and "_call_with_lazy_import" in vars(module):
-        vars(module)["_call_with_lazy_import"] = host.loader.simulated_grpc().import_generated
+        vars(module)["_call_with_lazy_import"] = python_layer.import_generated
 
 
 @functools.cache

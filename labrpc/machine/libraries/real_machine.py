@@ -11,8 +11,8 @@ from types import FrameType
 from typing import Any, NoReturn
 
 from labrpc.base import context
+from labrpc.base.project import is_installed
 from labrpc.errors import UsageError
-from labrpc.hosts.code.project import is_installed
 
 __all__ = ["is_library", "watch"]
 

@@ -8,8 +8,8 @@ from types import ModuleType
 from typing import Any
 
 from labrpc.errors import UsageError
-from labrpc.hosts.code.libraries.quiet_refusals import caller_on
-from labrpc.hosts.code.stdlib.terminal_commands import clearing_result
+from labrpc.machine.libraries.quiet_refusals import caller_on
+from labrpc.machine.stdlib.terminal_commands import clearing_result
 
 __all__ = ["ABSENT", "ADVICE", "LOWEST", "inert", "refusal"]
 

@@ -7,9 +7,9 @@ from collections import deque
 from collections.abc import Callable
 from typing import Any
 
+from labrpc.machine.green_thread import GreenThread
+from labrpc.machine.kernel import Kernel
 from labrpc.storage.file_system.descriptors import POLLIN, POLLOUT, failure
-from labrpc.virtual.green_thread import GreenThread
-from labrpc.virtual.kernel import Kernel
 
 __all__ = ["BUFFER", "POLLERR", "POLLHUP", "Address", "Channel", "Endpoint", "ListeningPort", "Mailbox"]
 

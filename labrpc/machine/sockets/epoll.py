@@ -6,10 +6,10 @@ import errno
 from typing import Any, NoReturn
 
 from labrpc.errors import UsageError
+from labrpc.machine.sockets.endpoints import POLLERR, POLLHUP, Endpoint
+from labrpc.machine.sockets.stack import Stack, Waitable, stack_of
 from labrpc.storage.file_system.descriptors import POLLIN, POLLOUT, Description, failure, fileno
 from labrpc.storage.file_system.open_files import FileDescription
-from labrpc.virtual.sockets.endpoints import POLLERR, POLLHUP, Endpoint
-from labrpc.virtual.sockets.stack import Stack, Waitable, stack_of
 
 __all__ = ["epoll_namespace"]
 

@@ -12,16 +12,16 @@ from collections.abc import Iterable
 from types import CodeType, ModuleType, SimpleNamespace
 from typing import Any
 
-from labrpc.hosts.code.stdlib.files import on_host
-from labrpc.hosts.code.stdlib.network import socket_constants
+from labrpc.machine.kernel import Kernel
+from labrpc.machine.sockets.endpoints import POLLERR, POLLHUP
+from labrpc.machine.sockets.epoll import epoll_namespace
+from labrpc.machine.sockets.open_sockets import MSG_DONTWAIT
+from labrpc.machine.sockets.pipes import PIPE_BUF, pipe
+from labrpc.machine.sockets.socket_class import checked_timeout, socket, socketpair
+from labrpc.machine.sockets.stack import ANY, Waitable, stack_of
+from labrpc.machine.stdlib.files import on_host
+from labrpc.machine.stdlib.network import socket_constants
 from labrpc.storage.file_system.descriptors import POLLIN, POLLOUT, failure
-from labrpc.virtual.kernel import Kernel
-from labrpc.virtual.sockets.endpoints import POLLERR, POLLHUP
-from labrpc.virtual.sockets.epoll import epoll_namespace
-from labrpc.virtual.sockets.open_sockets import MSG_DONTWAIT
-from labrpc.virtual.sockets.pipes import PIPE_BUF, pipe
-from labrpc.virtual.sockets.socket_class import checked_timeout, socket, socketpair
-from labrpc.virtual.sockets.stack import ANY, Waitable, stack_of
 
 __all__ = ["lowest_namespace", "pipe", "select_namespace", "socket_namespace"]
 

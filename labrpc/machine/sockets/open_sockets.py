@@ -9,10 +9,10 @@ import struct
 from collections.abc import Callable
 from typing import Any
 
+from labrpc.machine.sockets.endpoints import BUFFER, Address, Channel, Endpoint, ListeningPort, Mailbox
+from labrpc.machine.sockets.stack import ANY, Stack, Waitable
 from labrpc.storage.file_system.constants import O_NONBLOCK
 from labrpc.storage.file_system.descriptors import failure
-from labrpc.virtual.sockets.endpoints import BUFFER, Address, Channel, Endpoint, ListeningPort, Mailbox
-from labrpc.virtual.sockets.stack import ANY, Stack, Waitable
 
 __all__ = ["AF_UNIX", "MSG_DONTWAIT", "DatagramSocket", "OpenSocket", "StreamSocket"]
 

@@ -5,10 +5,10 @@ from __future__ import annotations
 import errno
 from collections.abc import Callable
 
+from labrpc.machine.sockets.endpoints import POLLERR, POLLHUP, Endpoint
+from labrpc.machine.sockets.stack import Stack, Waitable, stack_of
 from labrpc.storage.file_system.constants import O_NONBLOCK, O_RDONLY, O_WRONLY
 from labrpc.storage.file_system.descriptors import POLLIN, POLLOUT, failure
-from labrpc.virtual.sockets.endpoints import POLLERR, POLLHUP, Endpoint
-from labrpc.virtual.sockets.stack import Stack, Waitable, stack_of
 
 __all__ = ["PIPE_BUF", "pipe"]
 

@@ -15,11 +15,11 @@ from typing import Any
 
 from labrpc.base import context
 from labrpc.errors import UsageError
+from labrpc.machine.sockets.endpoints import Address, Endpoint, Mailbox
+from labrpc.machine.sockets.open_sockets import AF_UNIX, DatagramSocket, OpenSocket, StreamSocket
+from labrpc.machine.sockets.stack import ANY, LOOPBACK, Stack, stack_of
+from labrpc.machine.virtual_stdlib.wait_queues import TIMEOUT_MAX
 from labrpc.storage.file_system.descriptors import Descriptors, failure
-from labrpc.virtual.sockets.endpoints import Address, Endpoint, Mailbox
-from labrpc.virtual.sockets.open_sockets import AF_UNIX, DatagramSocket, OpenSocket, StreamSocket
-from labrpc.virtual.sockets.stack import ANY, LOOPBACK, Stack, stack_of
-from labrpc.virtual.stdlib.wait_queues import TIMEOUT_MAX
 
 __all__ = ["checked_timeout", "socket", "socketpair"]
 

@@ -16,10 +16,10 @@ from typing import Any, TypeVar
 
 from labrpc.base import python_internals
 from labrpc.base.host_names import is_clerk
+from labrpc.machine.kernel import Kernel, current_host
+from labrpc.machine.sockets.endpoints import Address, Channel, Endpoint, ListeningPort, Mailbox
+from labrpc.machine.virtual_stdlib.wait_queues import deadline_after
 from labrpc.storage.file_system.descriptors import Description, Descriptors, failure
-from labrpc.virtual.kernel import Kernel, current_host
-from labrpc.virtual.sockets.endpoints import Address, Channel, Endpoint, ListeningPort, Mailbox
-from labrpc.virtual.stdlib.wait_queues import deadline_after
 from labrpc.wire.frames import Consumed, Packet
 
 __all__ = ["ANY", "LOOPBACK", "Stack", "Waitable", "stack_of"]

@@ -18,10 +18,10 @@ from types import ModuleType, SimpleNamespace
 from typing import Any
 
 from labrpc.errors import UsageError
-from labrpc.hosts.code.allowed_modules import REFUSED
-from labrpc.hosts.code.deterministic_builtins import OrderedSet
-from labrpc.hosts.code.host_interface import CodeHost
-from labrpc.hosts.code.stdlib import (
+from labrpc.machine.allowed_modules import REFUSED
+from labrpc.machine.deterministic_builtins import OrderedSet
+from labrpc.machine.host_interface import CodeHost
+from labrpc.machine.stdlib import (
     breakpoints,
     fcntl,
     file_modules,

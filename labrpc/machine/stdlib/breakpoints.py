@@ -8,7 +8,7 @@ import sys
 from sys import _getframe
 from typing import Any
 
-from labrpc.hosts.code.host_interface import CodeHost
+from labrpc.machine.host_interface import CodeHost
 
 __all__ = ["builtins_for", "pdb_namespace"]
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 import errno
 from typing import Any
 
-from labrpc.hosts.code.stdlib.files import current_folder, on_host
+from labrpc.machine.stdlib.files import current_folder, on_host
 from labrpc.storage.file_system.constants import O_APPEND, O_NONBLOCK
 from labrpc.storage.file_system.descriptors import failure, fileno, natural
 

@@ -22,8 +22,8 @@ from types import ModuleType
 from typing import Any
 
 from labrpc.base import context, python_internals
-from labrpc.hosts.code.stdlib import files, identity
-from labrpc.hosts.code.stdlib.buffers import BUFFERS
+from labrpc.machine.stdlib import files, identity
+from labrpc.machine.stdlib.buffers import BUFFERS
 from labrpc.storage.file_system import constants
 from labrpc.storage.file_system.folder import SYSTEM_CALLS, DirEntry
 

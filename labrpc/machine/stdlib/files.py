@@ -21,7 +21,7 @@ from collections.abc import Callable
 from typing import Any
 
 from labrpc.base import context
-from labrpc.hosts.code.stdlib.buffers import BUFFERS, refuse_pickling
+from labrpc.machine.stdlib.buffers import BUFFERS, refuse_pickling
 from labrpc.storage.file_system.constants import (
     O_APPEND,
     O_CLOEXEC,

@@ -13,7 +13,7 @@ import operator
 import weakref
 from typing import Any
 
-from labrpc.hosts.code.stdlib.files import current_folder, is_running, on_host
+from labrpc.machine.stdlib.files import current_folder, is_running, on_host
 from labrpc.storage.file_system.open_files import failure
 from labrpc.storage.file_system.server_disk import SECTOR
 from labrpc.storage.file_system.tree import Inode

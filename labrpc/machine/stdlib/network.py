@@ -9,10 +9,10 @@ from typing import Any, NoReturn
 
 from labrpc.base import python_internals
 from labrpc.errors import UsageError
-from labrpc.hosts.code.deterministic_builtins import OrderedSet
-from labrpc.hosts.code.host_interface import CodeHost
-from labrpc.hosts.code.stdlib.futures import annotate_exceptions
-from labrpc.hosts.coroutines import watch_for_missing_awaits
+from labrpc.machine.coroutines import watch_for_missing_awaits
+from labrpc.machine.deterministic_builtins import OrderedSet
+from labrpc.machine.host_interface import CodeHost
+from labrpc.machine.stdlib.futures import annotate_exceptions
 
 __all__ = ["AFTER_IMPORT", "refusing", "socket_constants", "subprocess_namespace"]
 
@@ -56,7 +56,7 @@ def _adapt_tasks(host: Any, module: ModuleType) -> None:
 
 
 def _record_loops(host: CodeHost, module: ModuleType) -> None:
-    """Makes `asyncio` record each started loop in `host.stdlib["loops"]`, for `labrpc.hosts.coroutines`."""
+    """Makes `asyncio` record each started loop in `host.stdlib["loops"]`, for `labrpc.machine.coroutines`."""
     python_internals.before_loop_start(module, lambda loop: host.stdlib.setdefault("loops", {}).setdefault(loop))
 
 

@@ -11,10 +11,10 @@ from types import MappingProxyType, ModuleType
 from typing import Any, NoReturn
 
 from labrpc.errors import UsageError
-from labrpc.hosts.code.host_interface import CodeHost
-from labrpc.hosts.code.stdlib import file_modules
-from labrpc.hosts.code.stdlib.printing import stderr, stdin, stdout
-from labrpc.hosts.code.stdlib.terminal_commands import clearing_result
+from labrpc.machine.host_interface import CodeHost
+from labrpc.machine.stdlib import file_modules
+from labrpc.machine.stdlib.printing import stderr, stdin, stdout
+from labrpc.machine.stdlib.terminal_commands import clearing_result
 from labrpc.storage.file_system.descriptors import failure
 
 __all__ = ["NOT_SIMULATED", "OF_THE_PROCESS", "advising", "os_namespace", "sys_namespace"]

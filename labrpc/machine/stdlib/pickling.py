@@ -11,7 +11,7 @@ from types import FunctionType
 from typing import Any
 
 from labrpc.base import python_internals
-from labrpc.hosts.code.host_interface import CodeHost, current_host
+from labrpc.machine.host_interface import CodeHost, current_host
 
 __all__ = ["namespace"]
 

@@ -11,9 +11,9 @@ from threading import Lock
 from typing import Any
 
 from labrpc.base.context import HostEnded
-from labrpc.hosts.code.host_interface import CodeHost, current_host
-from labrpc.hosts.code.stdlib.buffers import BUFFERS
-from labrpc.hosts.code.stdlib.files import is_running, on_host
+from labrpc.machine.host_interface import CodeHost, current_host
+from labrpc.machine.stdlib.buffers import BUFFERS
+from labrpc.machine.stdlib.files import is_running, on_host
 
 __all__ = ["builtins_for", "stderr", "stdin", "stdout", "traceback_namespace"]
 

@@ -20,7 +20,7 @@ from urllib.parse import quote, unquote, urlsplit
 
 from labrpc.base.context import HostEnded
 from labrpc.errors import UsageError
-from labrpc.hosts.sandbox import audit_hook
+from labrpc.sandbox import audit_hook
 
 __all__ = ["namespace"]
 
@@ -59,7 +59,7 @@ def _connections(host: Any, native: Any) -> dict[str, Any]:
         classes = _in_memory(native, "")
     else:
         try:
-            from labrpc.hosts.code.stdlib.sqlite_vfs import Vfs
+            from labrpc.machine.stdlib.sqlite_vfs import Vfs
         except (ImportError, OSError, AttributeError):
             reason = ": ctypes cannot reach sqlite3_vfs_register in this Python; use one with a shared SQLite library"
             classes = _in_memory(native, reason)

@@ -20,7 +20,7 @@ from ctypes import addressof, c_char_p, c_int, c_int64, c_void_p, memmove
 from typing import Any
 
 from labrpc.base import context
-from labrpc.hosts.code.stdlib.files import is_running
+from labrpc.machine.stdlib.files import is_running
 from labrpc.storage.file_system.constants import O_CREAT, O_RDONLY, O_RDWR
 
 __all__ = ["Vfs"]

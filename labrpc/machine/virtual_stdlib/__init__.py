@@ -3,8 +3,8 @@
     import threading --VirtualLoader--> FILLS["threading"]: a new module for this host
                                           over one shared implementation, which finds the host that is running
 
-This package has the modules that depend on time, threads or randomness. `labrpc.hosts.code.stdlib` has the modules that
-virtual and real hosts share. `labrpc.hosts.code.allowed_modules` lists the modules that server code may import at all.
+This package has the modules that depend on time, threads or randomness. `labrpc.machine.stdlib` has the modules that
+virtual and real hosts share. `labrpc.machine.allowed_modules` lists the modules that server code may import at all.
 """
 
 from __future__ import annotations
@@ -14,11 +14,11 @@ import sys as real_sys
 from types import ModuleType
 from typing import Any, cast
 
-from labrpc.hosts.code.deterministic_builtins import ordering_operators
-from labrpc.hosts.code.stdlib import Fill, Modules, os_and_sys
-from labrpc.virtual.kernel import Kernel
-from labrpc.virtual.stdlib import datetime, queue, randomness, threading, time
-from labrpc.virtual.stdlib.async_generators import GeneratorHooks
+from labrpc.machine.deterministic_builtins import ordering_operators
+from labrpc.machine.kernel import Kernel
+from labrpc.machine.stdlib import Fill, Modules, os_and_sys
+from labrpc.machine.virtual_stdlib import datetime, queue, randomness, threading, time
+from labrpc.machine.virtual_stdlib.async_generators import GeneratorHooks
 
 __all__ = ["FILLS"]
 
@@ -32,11 +32,17 @@ def _os(host: Kernel, modules: Modules, module: ModuleType) -> dict[str, Any]:
     )
     if host.is_project:
         contents.update(_exit=lambda status: cast(Any, host).exit(status, real_sys.exception()))
-    return contents | {"pipe": lambda: _sockets().pipe(), "pipe2": lambda flags: _sockets().pipe(flags)}
+    return contents | {"pipe": lambda: _pipe(0), "pipe2": lambda flags: _pipe(flags)}
+
+
+def _pipe(flags: int) -> tuple[int, int]:
+    from labrpc.machine.sockets.pipes import pipe  # imported lazily, like the sockets
+
+    return pipe(flags)
 
 
 def _sockets() -> Any:
-    from labrpc.virtual.sockets import modules  # imported lazily: most runs need no sockets
+    from labrpc.machine.sockets import modules  # imported lazily: most runs need no sockets
 
     return modules
 

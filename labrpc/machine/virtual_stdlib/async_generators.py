@@ -11,7 +11,7 @@ from collections import namedtuple
 from typing import Any
 
 from labrpc.base import context
-from labrpc.hosts.code.stdlib.files import is_collecting
+from labrpc.machine.stdlib.files import is_collecting
 
 __all__ = ["GeneratorHooks"]
 

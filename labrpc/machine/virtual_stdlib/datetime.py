@@ -9,8 +9,8 @@ import datetime as real
 from datetime import timedelta, tzinfo
 from typing import TYPE_CHECKING, Any
 
-from labrpc.virtual.kernel import current_host
-from labrpc.virtual.stdlib.time import EPOCH_NS
+from labrpc.machine.kernel import current_host
+from labrpc.machine.virtual_stdlib.time import EPOCH_NS
 
 if TYPE_CHECKING:
     from typing import Self

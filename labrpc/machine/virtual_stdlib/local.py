@@ -5,7 +5,7 @@ from __future__ import annotations
 import weakref
 from typing import Any
 
-from labrpc.virtual.kernel import Kernel, current_host
+from labrpc.machine.kernel import Kernel, current_host
 
 __all__ = ["local"]
 

@@ -17,9 +17,16 @@ from types import CodeType
 from typing import Any, Self, TypeVar
 
 from labrpc.base.context import HostEnded
-from labrpc.virtual import diagnosis
-from labrpc.virtual.green_thread import GreenThread
-from labrpc.virtual.stdlib.wait_queues import POLL_STEPS, HostObject, NumberedObject, Waiter, deadline_after, notify
+from labrpc.machine import diagnosis
+from labrpc.machine.green_thread import GreenThread
+from labrpc.machine.virtual_stdlib.wait_queues import (
+    POLL_STEPS,
+    HostObject,
+    NumberedObject,
+    Waiter,
+    deadline_after,
+    notify,
+)
 
 __all__ = ["Condition", "Lock", "RLock"]
 

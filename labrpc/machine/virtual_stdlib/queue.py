@@ -9,10 +9,10 @@ from queue import Empty, Full
 from types import GenericAlias
 from typing import Any
 
-from labrpc.virtual import diagnosis
-from labrpc.virtual.green_thread import GreenThread
-from labrpc.virtual.stdlib.locks import Condition, Lock
-from labrpc.virtual.stdlib.wait_queues import HostObject, deadline_after
+from labrpc.machine import diagnosis
+from labrpc.machine.green_thread import GreenThread
+from labrpc.machine.virtual_stdlib.locks import Condition, Lock
+from labrpc.machine.virtual_stdlib.wait_queues import HostObject, deadline_after
 
 __all__ = ["Empty", "Full", "LifoQueue", "PriorityQueue", "Queue", "ShutDown", "SimpleQueue"]
 

@@ -13,8 +13,8 @@ import sys
 import uuid as real_uuid
 from typing import Any
 
-from labrpc.virtual.kernel import Kernel, current_host
-from labrpc.virtual.stdlib.time import EPOCH_NS
+from labrpc.machine.kernel import Kernel, current_host
+from labrpc.machine.virtual_stdlib.time import EPOCH_NS
 
 __all__ = [
     "Random",

@@ -6,8 +6,8 @@ from collections import deque
 from collections.abc import Callable
 from threading import BrokenBarrierError
 
-from labrpc.virtual.stdlib.locks import Condition, Lock
-from labrpc.virtual.stdlib.wait_queues import NumberedObject, Waiter, deadline_after, notify, wait_in
+from labrpc.machine.virtual_stdlib.locks import Condition, Lock
+from labrpc.machine.virtual_stdlib.wait_queues import NumberedObject, Waiter, deadline_after, notify, wait_in
 
 __all__ = ["Barrier", "BoundedSemaphore", "BrokenBarrierError", "Event", "Semaphore"]
 

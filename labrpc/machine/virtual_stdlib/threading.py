@@ -15,13 +15,13 @@ from types import ModuleType
 from typing import Any
 
 from labrpc.base.context import HostEnded
-from labrpc.hosts.thread_makers import blame_makers, calling_lines
-from labrpc.virtual.green_thread import GreenThread
-from labrpc.virtual.kernel import Kernel, current_host
-from labrpc.virtual.stdlib.local import local
-from labrpc.virtual.stdlib.locks import Condition, Lock, RLock
-from labrpc.virtual.stdlib.semaphores_and_events import Barrier, BoundedSemaphore, Event, Semaphore
-from labrpc.virtual.stdlib.wait_queues import POLL_STEPS, TIMEOUT_MAX, HostObject, deadline_after
+from labrpc.machine.green_thread import GreenThread
+from labrpc.machine.kernel import Kernel, current_host
+from labrpc.machine.thread_makers import blame_makers, calling_lines
+from labrpc.machine.virtual_stdlib.local import local
+from labrpc.machine.virtual_stdlib.locks import Condition, Lock, RLock
+from labrpc.machine.virtual_stdlib.semaphores_and_events import Barrier, BoundedSemaphore, Event, Semaphore
+from labrpc.machine.virtual_stdlib.wait_queues import POLL_STEPS, TIMEOUT_MAX, HostObject, deadline_after
 
 __all__ = [
     "TIMEOUT_MAX",

@@ -12,9 +12,9 @@ from time import struct_time
 from types import SimpleNamespace
 from typing import Any
 
-from labrpc.virtual.green_thread import SLEEPS
-from labrpc.virtual.kernel import Kernel
-from labrpc.virtual.stdlib.wait_queues import TIMEOUT_MAX, deadline_after
+from labrpc.machine.green_thread import SLEEPS
+from labrpc.machine.kernel import Kernel
+from labrpc.machine.virtual_stdlib.wait_queues import TIMEOUT_MAX, deadline_after
 
 __all__ = ["EPOCH_NS", "HostTime", "namespace"]
 

@@ -11,8 +11,8 @@ from __future__ import annotations
 from collections import deque
 from typing import Any
 
-from labrpc.virtual.green_thread import GreenThread
-from labrpc.virtual.kernel import Kernel, current_host
+from labrpc.machine.green_thread import GreenThread
+from labrpc.machine.kernel import Kernel, current_host
 
 __all__ = [
     "POLL_STEPS",

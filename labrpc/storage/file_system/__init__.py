@@ -6,7 +6,7 @@
 
 Within one step of the simulation, a host runs ahead of the coordinator's clock. So the host's tree may hold changes
 that a crash will undo. The coordinator applies each change to its own tree only when its clock reaches that change.
-`labrpc.hosts.code.stdlib.files` implements Python's file modules on top of the system calls.
+`labrpc.machine.stdlib.files` implements Python's file modules on top of the system calls.
 
 Files, pipes, sockets and the standard streams share one table of descriptors. A sync takes at least 0.2 ms, while other
 threads go on. `cluster.shutdown` detaches the files before it calls `kill()`. Timelines show changes under the topics

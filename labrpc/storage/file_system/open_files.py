@@ -52,7 +52,7 @@ class FileHost(Protocol):
 
 
 class MemoryMap(Protocol):
-    """A memory-mapped part of a file; see `labrpc.hosts.code.stdlib.mmap`."""
+    """A memory-mapped part of a file; see `labrpc.machine.stdlib.mmap`."""
 
     def _store(self) -> None:
         """Writes the changes made in memory back to the file."""

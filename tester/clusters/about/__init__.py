@@ -10,7 +10,7 @@ Subjects keep a solution from passing by omitting a feature. Without them, a Raf
 the test above, while a Raft that sends them with a bug would fail.
 """
 
-from tester.clusters.subjects.of_raft import (
+from tester.clusters.about.of_raft import (
     HEARTBEATS,
     OLD_HEARTBEATS,
     RESTART,
@@ -19,7 +19,7 @@ from tester.clusters.subjects.of_raft import (
     SNAPSHOT_TAKEN,
     STEADY_LEADER,
 )
-from tester.clusters.subjects.of_services import (
+from tester.clusters.about.of_services import (
     ABANDONED_COMMIT,
     DEPOSED_WITH_PUTS,
     GET_IN_A_COMMIT,
@@ -31,7 +31,7 @@ from tester.clusters.subjects.of_services import (
     SHARD_MOVED,
     WORKER_CRASH,
 )
-from tester.clusters.subjects.subject import SUBJECT_OCCURS, Subject, Topics, about
+from tester.clusters.about.subject import SUBJECT_OCCURS, Subject, Topics, about
 
 __all__ = [
     "ABANDONED_COMMIT",

@@ -6,15 +6,15 @@ from collections import Counter
 from collections.abc import Callable, Iterable, Iterator
 
 from labrpc.wire.journal import Booted, Sent
+from tester.clusters.about.subject import SUBJECT_OCCURS, Subject
 from tester.clusters.examining import latest_vote_request
 from tester.clusters.kv_traffic import put_alone
 from tester.clusters.raft_cluster import ELECTION_TIMEOUT, MOST_RAFT_STATE, RaftCluster
 from tester.clusters.service_cluster import ReplicatedKVCluster, RSMCluster
-from tester.clusters.subjects.subject import SUBJECT_OCCURS, Subject
 from tester.judge.graded_rules import STEADY_TERM
-from tester.judge.trace.payload_decoding import message_body
-from tester.judge.trace.raft_exchanges import INSTALL, VOTE, Append, exchange_of, pre_vote_term, term_of
-from tester.judge.trace.run_elements import Message
+from tester.trace.payload_decoding import message_body
+from tester.trace.raft_exchanges import INSTALL, VOTE, Append, exchange_of, pre_vote_term, term_of
+from tester.trace.run_elements import Message
 
 __all__ = [
     "HEARTBEATS",

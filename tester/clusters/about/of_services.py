@@ -7,6 +7,7 @@ from typing import Any
 
 from labrpc.base.host_names import group_of
 from labrpc.wire.journal import Controlled, Returned, Sent, Stopped
+from tester.clusters.about.subject import SUBJECT_OCCURS, Subject
 from tester.clusters.cluster import Cluster
 from tester.clusters.commit_cuts import Cut
 from tester.clusters.examining import latest_answer, latest_result
@@ -16,11 +17,10 @@ from tester.clusters.service_cluster import KVCluster, ReplicatedKVCluster
 from tester.clusters.shard_cluster import STORE, ShardCluster
 from tester.clusters.shard_traffic import key_in
 from tester.clusters.storm.calm import demand_answers
-from tester.clusters.subjects.subject import SUBJECT_OCCURS, Subject
 from tester.clusters.txn_cluster import TxnCluster
 from tester.clusters.txn_traffic import Bank, CutOffCommit
-from tester.judge.trace.payload_decoding import err_of, message_body
-from tester.judge.trace.shard_moves import FREEZE
+from tester.trace.payload_decoding import err_of, message_body
+from tester.trace.shard_moves import FREEZE
 
 __all__ = [
     "ABANDONED_COMMIT",

@@ -10,10 +10,10 @@ from dataclasses import dataclass
 from importlib.machinery import PathFinder
 from pathlib import Path
 
+from labrpc.base.project import Project, is_installed, is_within, modules_in
+from labrpc.compiler.outline import outline_of
 from labrpc.errors import UsageError
-from labrpc.hosts.code.allowed_modules import SIMULATED
-from labrpc.hosts.code.outline import outline_of
-from labrpc.hosts.code.project import Project, is_installed, is_within, modules_in
+from labrpc.machine.allowed_modules import SIMULATED
 
 __all__ = ["ProjectSettings", "find_project", "name_of"]
 

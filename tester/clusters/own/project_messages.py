@@ -11,7 +11,7 @@ import functools
 import sys
 from typing import Any
 
-from labrpc.hosts.code.bundle import CodeBundle
+from labrpc.compiler.bundle import CodeBundle
 from labrpc.wire.codec import MARKED, CodecError, Registry, WireType, decode_record, encode
 from labrpc.wire.objects import name_of
 

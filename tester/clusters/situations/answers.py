@@ -7,7 +7,7 @@ from tester.clusters.cluster import Task
 from tester.clusters.situations.situation import situation
 from tester.clusters.situations.stage import COPY, DROP, HOLD, MOMENT, NotReached, Stage, replies, requests
 from tester.clusters.storm.calm import demand_answers
-from tester.judge.trace.raft_exchanges import VOTE
+from tester.trace.raft_exchanges import VOTE
 
 __all__ = ["delayed_get_state", "repeated_vote_request", "rival_asks_the_leader"]
 

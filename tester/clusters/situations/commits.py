@@ -5,7 +5,7 @@ from __future__ import annotations
 from labrpc.simulation.held_messages import Flight, Treatment
 from tester.clusters.situations.situation import situation
 from tester.clusters.situations.stage import DROP, HOLD, MOMENT, Stage, first, replies
-from tester.judge.trace.raft_exchanges import APPEND
+from tester.trace.raft_exchanges import APPEND
 
 __all__ = ["earlier_leadership", "figure_8", "late_replies", "minority"]
 

@@ -11,7 +11,7 @@ from tester.clusters.situations.situation import SNAPSHOT_AT, SNAPSHOT_INTERVAL,
 from tester.clusters.situations.stage import COPY, DROP, MOMENT, NotReached, Screen, Stage, requests
 from tester.judge.floods import MOST_PER_SECOND
 from tester.judge.progress import APPLIED_IN_TIME
-from tester.judge.trace.raft_exchanges import APPEND, INSTALL
+from tester.trace.raft_exchanges import APPEND, INSTALL
 
 __all__ = ["overtaken_snapshot"]
 

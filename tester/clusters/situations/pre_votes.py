@@ -3,8 +3,8 @@
 from __future__ import annotations
 
 from labrpc.simulation.held_messages import Flight
-from tester.judge.trace.payload_decoding import message_body
-from tester.judge.trace.raft_exchanges import METHODS, VOTE, pre_vote_flag
+from tester.trace.payload_decoding import message_body
+from tester.trace.raft_exchanges import METHODS, VOTE, pre_vote_flag
 
 __all__ = ["PreVotes"]
 

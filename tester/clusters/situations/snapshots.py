@@ -8,7 +8,7 @@ from labrpc.simulation.held_messages import Flight, Treatment
 from tester.clusters.situations.situation import SNAPSHOT_AT, situation
 from tester.clusters.situations.stage import COPY, DROP, HOLD, MOMENT, Screen, Stage, replies, requests
 from tester.clusters.storm.calm import converge
-from tester.judge.trace.raft_exchanges import APPEND, INSTALL
+from tester.trace.raft_exchanges import APPEND, INSTALL
 
 __all__ = [
     "conflict_after_a_snapshot",

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from tester.clusters.situations.situation import situation
 from tester.clusters.situations.stage import COPY, HOLD, Stage, first, only_to, replies, requests
-from tester.judge.trace.raft_exchanges import APPEND, VOTE
+from tester.trace.raft_exchanges import APPEND, VOTE
 
 __all__ = ["deposed_by_a_reply", "old_terms", "old_votes", "rival_candidates"]
 

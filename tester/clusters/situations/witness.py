@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from labrpc.virtual.held_threads import HELD_CALL_TAG
 from labrpc.wire.journal import Annotated, Journal
-from tester.judge.trace.raft_exchanges import Append, Vote
-from tester.judge.trace.raft_trace import TraceListener
-from tester.judge.trace.run_elements import Message
+from tester.trace.raft_exchanges import Append, Vote
+from tester.trace.raft_trace import TraceListener
+from tester.trace.run_elements import Message
 
 __all__ = ["Witness"]
 

@@ -16,7 +16,7 @@ from typing import NamedTuple
 from labrpc.base.host_names import group_of, host_title, is_clerk
 from labrpc.storage.file_system.server_disk import SYNC_TOPIC, WRITE_TOPIC
 from labrpc.wire.journal import Annotated, Applied, Booted, Faulted, Journal, Saving, Sent
-from tester.judge.trace.payload_decoding import err_of, message_body
+from tester.trace.payload_decoding import err_of, message_body
 
 __all__ = ["MOMENTS", "Moment", "Moments"]
 

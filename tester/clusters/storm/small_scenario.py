@@ -7,7 +7,7 @@ At a message, the possible faults are: it is lost, late or duplicated; its recei
 instead of sending it. At a save, the host may crash before the data is durable. A crashed server restarts at once.
 
 A "placement" puts one fault at one point. It is decision n of `event/storm/small/KIND`, where n is the point's number.
-`Run.placements` lists the placements that could follow the run's last one, so `tester.tools.hunt.placements` can
+`Run.placements` lists the placements that could follow the run's last one, so `tester.commands.hunt.placements` can
 enumerate them all.
 """
 

@@ -10,11 +10,11 @@ import typer
 
 from labrpc.errors import UsageError
 from tester.clusters.run import Options, parse_seed
+from tester.commands.dialogues.report import report
+from tester.commands.dialogues.search import Search
+from tester.commands.options import AllowUnsandboxed, Solution
 from tester.engine.nearest_code import nearest_code
 from tester.engine.sandboxed import confined
-from tester.tools.dialogues.report import report
-from tester.tools.dialogues.search import Search
-from tester.tools.shrink.command import AllowUnsandboxed, Solution
 
 __all__ = ["RAFT_PARTS", "RUNS", "dialogues", "register"]
 

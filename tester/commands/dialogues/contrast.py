@@ -12,8 +12,8 @@ from typing import NamedTuple
 
 from labrpc.analysis.recording.host import Recorder
 from labrpc.analysis.recording.trail import Seen
-from labrpc.hosts.code.recorded_lines import ENTER, LEAVE, site_of
-from labrpc.hosts.code.recorded_values import DECISION
+from labrpc.compiler.recorded_lines import ENTER, LEAVE, site_of
+from labrpc.compiler.recorded_values import DECISION
 
 __all__ = ["Contrast", "Executed", "Suspect", "contrast", "executed"]
 

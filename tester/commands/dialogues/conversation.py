@@ -7,16 +7,16 @@ from typing import Any, Literal, NamedTuple
 
 from labrpc.base.verdict import Verdict
 from tester.clusters.run import Run
+from tester.commands.dialogues.forms import Facts, fields_of
+from tester.commands.dialogues.habits import PRE_VOTE, Habits, kind_of
+from tester.commands.dialogues.lone_server import LoneServer, Output
+from tester.commands.dialogues.messages import Entry, Log, Request, term_at
+from tester.commands.dialogues.model import Model
+from tester.commands.dialogues.peers import Peers
+from tester.commands.dialogues.script import Script
 from tester.judge.following import FOLLOWS
-from tester.judge.trace.payload_decoding import apply_msg
-from tester.judge.trace.raft_exchanges import APPEND, INSTALL, VOTE
-from tester.tools.dialogues.forms import Facts, fields_of
-from tester.tools.dialogues.habits import PRE_VOTE, Habits, kind_of
-from tester.tools.dialogues.lone_server import LoneServer, Output
-from tester.tools.dialogues.messages import Entry, Log, Request, term_at
-from tester.tools.dialogues.model import Model
-from tester.tools.dialogues.peers import Peers
-from tester.tools.dialogues.script import Script
+from tester.trace.payload_decoding import apply_msg
+from tester.trace.raft_exchanges import APPEND, INSTALL, VOTE
 
 __all__ = ["RETRY_S", "Call", "Conversation", "Line", "Transcript"]
 

@@ -13,15 +13,15 @@ from typing import Any, TypeVar
 from labrpc.base.verdict import Rule
 from tester.base.text import listed
 from tester.clusters.run import Run
+from tester.commands.dialogues.conversation import RETRY_S, Call, Conversation, Transcript
+from tester.commands.dialogues.habits import HEARTBEAT, Habits
+from tester.commands.dialogues.lone_server import PATIENCE
+from tester.commands.dialogues.messages import Request, last_of, starts_with
+from tester.commands.dialogues.peers import Peer
+from tester.commands.dialogues.script import Script, Step
 from tester.judge.graded_rules import SENDS_AGAIN, STEADY_TERM, STEPS_DOWN
 from tester.judge.progress import APPLIED_IN_TIME, LEADER_IN_TIME
-from tester.judge.trace.raft_exchanges import APPEND, INSTALL, VOTE
-from tester.tools.dialogues.conversation import RETRY_S, Call, Conversation, Transcript
-from tester.tools.dialogues.habits import HEARTBEAT, Habits
-from tester.tools.dialogues.lone_server import PATIENCE
-from tester.tools.dialogues.messages import Request, last_of, starts_with
-from tester.tools.dialogues.peers import Peer
-from tester.tools.dialogues.script import Script, Step
+from tester.trace.raft_exchanges import APPEND, INSTALL, VOTE
 
 __all__ = ["Dialogue"]
 

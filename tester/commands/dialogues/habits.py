@@ -21,11 +21,11 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 from typing import Any
 
-from tester.judge.trace.raft_exchanges import APPEND, pre_vote_term
-from tester.judge.trace.run_elements import Message
-from tester.tools.dialogues.forms import Facts, Form, fields_of
-from tester.tools.dialogues.messages import AGREES, FIELDS, Entry, Log, Request, last_of, term_at
-from tester.tools.dialogues.peers import Outcome, Peer
+from tester.commands.dialogues.forms import Facts, Form, fields_of
+from tester.commands.dialogues.messages import AGREES, FIELDS, Entry, Log, Request, last_of, term_at
+from tester.commands.dialogues.peers import Outcome, Peer
+from tester.trace.raft_exchanges import APPEND, pre_vote_term
+from tester.trace.run_elements import Message
 
 __all__ = ["ENTRY", "HEARTBEAT", "PRE_VOTE", "Habits", "entries_of", "facts_of", "kind_of"]
 

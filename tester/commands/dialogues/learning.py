@@ -18,16 +18,16 @@ from labrpc.base.verdict import Verdict
 from labrpc.wire.journal import Saving
 from tester.base.text import listed
 from tester.clusters.run import Options, Plan, Run
+from tester.commands.dialogues.forms import Example, Form, fields_of
+from tester.commands.dialogues.habits import ENTRY, HEARTBEAT, PRE_VOTE, Habits, facts_of
+from tester.commands.dialogues.lone_server import LoneServer
+from tester.commands.dialogues.messages import AGREES, FIELDS, Entry, Log, Request
+from tester.commands.dialogues.peers import Peer
+from tester.commands.dialogues.script import Script
+from tester.commands.dialogues.trial_run import COMMAND, TrialRun
 from tester.engine.attempt import Attempt, execute
 from tester.engine.run_spec import RunSpec
-from tester.judge.trace.raft_exchanges import APPEND, INSTALL, METHODS, VOTE
-from tester.tools.dialogues.forms import Example, Form, fields_of
-from tester.tools.dialogues.habits import ENTRY, HEARTBEAT, PRE_VOTE, Habits, facts_of
-from tester.tools.dialogues.lone_server import LoneServer
-from tester.tools.dialogues.messages import AGREES, FIELDS, Entry, Log, Request
-from tester.tools.dialogues.peers import Peer
-from tester.tools.dialogues.script import Script
-from tester.tools.dialogues.trial_run import COMMAND, TrialRun
+from tester.trace.raft_exchanges import APPEND, INSTALL, METHODS, VOTE
 
 __all__ = ["learn", "run_body"]
 

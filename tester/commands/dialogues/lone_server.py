@@ -11,8 +11,8 @@ from labrpc.wire.codec import encode
 from labrpc.wire.journal import Applied, Sent
 from tester.clusters.cluster import Cluster
 from tester.clusters.run import Run
-from tester.judge.trace.payload_decoding import message_body, value_of
-from tester.tools.dialogues.script import Script
+from tester.commands.dialogues.script import Script
+from tester.trace.payload_decoding import message_body, value_of
 
 __all__ = ["PATIENCE", "PROGRAM", "LoneServer", "Output"]
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import Any, NamedTuple
 
 from labrpc.wire.codec import encode
-from tester.judge.trace.raft_exchanges import APPEND, INSTALL, VOTE
+from tester.trace.raft_exchanges import APPEND, INSTALL, VOTE
 
 __all__ = ["AGREES", "FIELDS", "Entry", "Log", "Request", "last_of", "shared", "snapshot_of", "starts_with", "term_at"]
 

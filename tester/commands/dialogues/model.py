@@ -17,18 +17,9 @@ from typing import NamedTuple
 
 from labrpc.base.verdict import Rule, Verdict
 from tester.base.text import short_repr, span
-from tester.judge.answers import NEWER_TERM, VOTE_STAYS
-from tester.judge.applied_commands import APPLY_MSG, IN_ORDER, SAME_COMMAND, SNAPSHOT_AHEAD, SNAPSHOT_STATE
-from tester.judge.commitment import ON_A_MAJORITY
-from tester.judge.election_timers import NEW_TIMEOUT, STARTS_AS_FOLLOWER, TIMER_RESET
-from tester.judge.elections import MAJORITY, NEW_INDEX, ONE_VOTE, TRUE_ROLE
-from tester.judge.following import CONSISTENCY_CHECK, TELLS_ITS_TERM
-from tester.judge.trace.payload_decoding import ApplyMsg, value_of
-from tester.judge.trace.raft_exchanges import APPEND, INSTALL, VOTE
-from tester.judge.up_to_date import OFFERS_ITS_LOG, UP_TO_DATE
-from tester.tools.dialogues.forms import Facts
-from tester.tools.dialogues.habits import PRE_VOTE, Habits, entries_of
-from tester.tools.dialogues.messages import (
+from tester.commands.dialogues.forms import Facts
+from tester.commands.dialogues.habits import PRE_VOTE, Habits, entries_of
+from tester.commands.dialogues.messages import (
     AGREES,
     Entry,
     Log,
@@ -39,6 +30,15 @@ from tester.tools.dialogues.messages import (
     starts_with,
     term_at,
 )
+from tester.judge.answers import NEWER_TERM, VOTE_STAYS
+from tester.judge.applied_commands import APPLY_MSG, IN_ORDER, SAME_COMMAND, SNAPSHOT_AHEAD, SNAPSHOT_STATE
+from tester.judge.commitment import ON_A_MAJORITY
+from tester.judge.election_timers import NEW_TIMEOUT, STARTS_AS_FOLLOWER, TIMER_RESET
+from tester.judge.elections import MAJORITY, NEW_INDEX, ONE_VOTE, TRUE_ROLE
+from tester.judge.following import CONSISTENCY_CHECK, TELLS_ITS_TERM
+from tester.judge.up_to_date import OFFERS_ITS_LOG, UP_TO_DATE
+from tester.trace.payload_decoding import ApplyMsg, value_of
+from tester.trace.raft_exchanges import APPEND, INSTALL, VOTE
 
 __all__ = ["CHECKS_HEARTBEATS", "GRANTS_VOTE", "LEARNS_TERM", "REPLY_FIELDS", "SENDS_ITS_LOG", "TERM_STAYS", "Model"]
 

@@ -9,8 +9,8 @@ from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 from typing import Any, Literal
 
-from tester.judge.trace.raft_exchanges import APPEND, INSTALL, VOTE
-from tester.tools.dialogues.messages import Entry, Log, Request, last_of
+from tester.commands.dialogues.messages import Entry, Log, Request, last_of
+from tester.trace.raft_exchanges import APPEND, INSTALL, VOTE
 
 __all__ = ["Outcome", "Peer", "Peers"]
 

@@ -8,13 +8,13 @@ from labrpc.base.verdict import RULES
 from labrpc.virtual.untrusted_child import harmless
 from tester.base.shell_words import command_line, relative
 from tester.base.text import clauses, short_repr, shortened
-from tester.judge.trace.payload_decoding import value_of
-from tester.judge.trace.source_lines import SourceLines
-from tester.tools.dialogues.contrast import Contrast
-from tester.tools.dialogues.conversation import Line, Transcript
-from tester.tools.dialogues.forms import fields_of
-from tester.tools.dialogues.habits import entries_of
-from tester.tools.dialogues.search import Finding, Search
+from tester.commands.dialogues.contrast import Contrast
+from tester.commands.dialogues.conversation import Line, Transcript
+from tester.commands.dialogues.forms import fields_of
+from tester.commands.dialogues.habits import entries_of
+from tester.commands.dialogues.search import Finding, Search
+from tester.trace.payload_decoding import value_of
+from tester.trace.source_lines import SourceLines
 
 __all__ = ["report"]
 

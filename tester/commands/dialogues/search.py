@@ -12,13 +12,13 @@ from dataclasses import dataclass, replace
 from labrpc.base.code_rules import IS_IMPLEMENTED, NO_SPIN
 from labrpc.base.verdict import Verdict
 from tester.clusters.run import Enough, Options, Plan, Stretch
+from tester.commands.dialogues.contrast import Contrast, Executed, contrast, executed
+from tester.commands.dialogues.conversation import Transcript
+from tester.commands.dialogues.dialogue import Dialogue
+from tester.commands.dialogues.learning import learn, run_body
+from tester.commands.dialogues.script import Script, draw_script
 from tester.engine.interrupts import TIME_LIMIT
-from tester.tools.dialogues.contrast import Contrast, Executed, contrast, executed
-from tester.tools.dialogues.conversation import Transcript
-from tester.tools.dialogues.dialogue import Dialogue
-from tester.tools.dialogues.learning import learn, run_body
-from tester.tools.dialogues.script import Script, draw_script
-from tester.tools.shrink.delta_debugging import Budget, Shrinker
+from tester.engine.shrinking.delta_debugging import Budget, Shrinker
 
 __all__ = ["Finding", "Search"]
 

@@ -8,12 +8,12 @@ from typing import Any, NamedTuple
 from labrpc.wire.journal import Sent
 from tester.clusters.cluster import Cluster
 from tester.clusters.run import Run
-from tester.judge.trace.payload_decoding import value_of
-from tester.judge.trace.raft_exchanges import APPEND, INSTALL, METHODS, VOTE
-from tester.tools.dialogues.forms import Example, Facts, fields_of
-from tester.tools.dialogues.habits import ENTRY, HEARTBEAT, PRE_VOTE, Habits, entries_of, facts_of, kind_of
-from tester.tools.dialogues.lone_server import PROGRAM
-from tester.tools.dialogues.messages import AGREES, FIELDS
+from tester.commands.dialogues.forms import Example, Facts, fields_of
+from tester.commands.dialogues.habits import ENTRY, HEARTBEAT, PRE_VOTE, Habits, entries_of, facts_of, kind_of
+from tester.commands.dialogues.lone_server import PROGRAM
+from tester.commands.dialogues.messages import AGREES, FIELDS
+from tester.trace.payload_decoding import value_of
+from tester.trace.raft_exchanges import APPEND, INSTALL, METHODS, VOTE
 
 __all__ = ["COMMAND", "TrialRun"]
 

@@ -17,21 +17,21 @@ from labrpc.errors import HarnessError, UsageError
 from tester.base.course_parts import use_nearest_course
 from tester.base.material import IS_SIMULATOR, SIMULATOR_ONLY
 from tester.clusters.run import Options, parse_seed
+from tester.commands.dialogues.command import RAFT_PARTS
+from tester.commands.options import AllowUnsandboxed, Solution
 from tester.engine.find_test import find_test, own_test_files
 from tester.engine.graded import graded_parts, graded_tests
 from tester.engine.nearest_code import nearest_code
 from tester.engine.pytest_command import run_pytest
 from tester.engine.sandboxed import confined
+from tester.engine.shrinking.delta_debugging import parse_budget
 from tester.parts import NAME, PACKAGES, PARTS, packages_of
-from tester.tools.dialogues.command import RAFT_PARTS
-from tester.tools.shrink.command import AllowUnsandboxed, Solution
-from tester.tools.shrink.delta_debugging import parse_budget
 
 __all__ = ["HuntRequest", "hunt", "register"]
 
 
 class HuntRequest(msgspec.Struct):
-    """The settings that the command passes to the plugin `tester.plugin.hunt`, in addition to pytest's options."""
+    """The settings that the command passes to its pytest plugin (plugin.py), in addition to pytest's options."""
 
     seconds: float
     processes: int
@@ -134,7 +134,7 @@ def hunt(
     request.has_dialogues = dialogues and names_parts and exhaustive is None
     colour = "yes" if console.is_terminal and not console.no_color else "no"
     arguments = [*dict.fromkeys(tests), f"--hunt={msgspec.json.encode(request).decode()}", "--shrink-budget", budget]
-    arguments += ["-p", "raftlab.plain_imports", "-p", "tester.plugin.hunt", "-p", "no:xdist"]
+    arguments += ["-p", "raftlab.plain_imports", "-p", "tester.commands.hunt.plugin", "-p", "no:xdist"]
     arguments += ["-qq", "--no-header", f"--color={colour}"]
     if shrink:
         arguments.append("--shrink")

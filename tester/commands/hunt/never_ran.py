@@ -7,8 +7,8 @@ import math
 from collections.abc import Collection, Iterator, Mapping
 from dataclasses import replace
 
-from labrpc.hosts.code.coverage import Lines
-from labrpc.hosts.code.project import Project
+from labrpc.base.project import Project
+from labrpc.compiler.coverage import Lines
 from tester.clusters.run import Options
 from tester.parts import packages_of
 

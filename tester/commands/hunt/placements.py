@@ -14,7 +14,7 @@ from collections.abc import Sequence
 
 from tester.clusters.run import Plan
 from tester.clusters.storm.small_scenario import SMALL
-from tester.tools.hunt.trials import Key, Target, Trial, TrialResult
+from tester.commands.hunt.trials import Key, Target, Trial, TrialResult
 
 __all__ = ["Placements", "faults_of"]
 

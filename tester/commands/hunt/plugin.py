@@ -22,29 +22,29 @@ from labrpc.errors import HarnessError, UsageError
 from raftlab.variables import for_child
 from tester.base.text import listed
 from tester.clusters.run import Options, Run
+from tester.commands.dialogues.command import RAFT_PARTS
+from tester.commands.dialogues.report import report
+from tester.commands.dialogues.search import Search
+from tester.commands.hunt.command import HuntRequest
+from tester.commands.hunt.never_ran import never_ran, never_ran_lines
+from tester.commands.hunt.placements import Placements, faults_of
+from tester.commands.hunt.search import Hunt
+from tester.commands.hunt.seeds import Seeds
+from tester.commands.hunt.suspects import Suspects
+from tester.commands.hunt.trials import Target, Trial, TrialResult
 from tester.engine.attempt import execute
 from tester.engine.graded import part_and_points
 from tester.engine.pool import Limits, WorkerProcess, is_worker, serve
 from tester.engine.progress_line import ProgressLine
 from tester.engine.pytest_command import start_pytest
 from tester.engine.run_spec import RunSpec
+from tester.engine.shrinking.shrunk_run_file import ShrunkRun
 from tester.engine.status import Status
 from tester.judge.data_races import describe
 from tester.plugin.collected_test import PytestTest, is_lab_test
 from tester.plugin.conclusion import conclude, shrunk_file
 from tester.plugin.options import SETTINGS
 from tester.plugin.report import wants_colour
-from tester.tools.dialogues.command import RAFT_PARTS
-from tester.tools.dialogues.report import report
-from tester.tools.dialogues.search import Search
-from tester.tools.hunt.command import HuntRequest
-from tester.tools.hunt.never_ran import never_ran, never_ran_lines
-from tester.tools.hunt.placements import Placements, faults_of
-from tester.tools.hunt.search import Hunt
-from tester.tools.hunt.seeds import Seeds
-from tester.tools.hunt.suspects import Suspects
-from tester.tools.hunt.trials import Target, Trial, TrialResult
-from tester.tools.shrink.shrunk_run_file import ShrunkRun
 
 __all__ = ["HuntUnderPytest"]
 

@@ -16,10 +16,10 @@ from dataclasses import dataclass, field, replace
 from msgspec import structs
 
 from labrpc.analysis.races.race import Race, distinct
-from labrpc.hosts.code.project import Project
+from labrpc.base.project import Project
 from labrpc.wire.frames import StalledLine
 from tester.clusters.run import Plan
-from tester.tools.hunt.trials import FAR_SEEDS, USUAL_COST, Target, Trial, TrialResult
+from tester.commands.hunt.trials import FAR_SEEDS, USUAL_COST, Target, Trial, TrialResult
 
 __all__ = ["FoundRace", "RaceChecks", "Races"]
 

@@ -7,15 +7,15 @@ from dataclasses import dataclass, field, replace
 from typing import Protocol
 
 from labrpc.base.code_rules import IS_IMPLEMENTED
+from labrpc.base.project import Project
 from labrpc.errors import HarnessError, UsageError
-from labrpc.hosts.code.project import Project
+from tester.commands.hunt.races import RaceChecks, Races
+from tester.commands.hunt.suspects import Suspects
+from tester.commands.hunt.trials import Target, Trial, TrialResult
 from tester.engine.interrupts import TIME_LIMIT
 from tester.engine.pool import Lost, WorkerProcess, in_parallel
 from tester.engine.status import Status
 from tester.parts import packages_of
-from tester.tools.hunt.races import RaceChecks, Races
-from tester.tools.hunt.suspects import Suspects
-from tester.tools.hunt.trials import Target, Trial, TrialResult
 
 __all__ = ["Hunt", "Make", "Strategy"]
 

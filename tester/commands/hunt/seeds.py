@@ -21,7 +21,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 
 from tester.clusters.run import Plan
-from tester.tools.hunt.trials import USUAL_COST, Target, Trial, TrialResult
+from tester.commands.hunt.trials import USUAL_COST, Target, Trial, TrialResult
 
 __all__ = ["Seeds"]
 

@@ -16,7 +16,7 @@ from dataclasses import dataclass, replace
 from labrpc.base.code_rules import FIGURE_2
 from labrpc.base.verdict import Verdict
 from tester.clusters.storm.follow_up import follow_up
-from tester.tools.hunt.trials import FAR_SEEDS, USUAL_COST, Target, Trial, TrialResult
+from tester.commands.hunt.trials import FAR_SEEDS, USUAL_COST, Target, Trial, TrialResult
 
 __all__ = ["Suspect", "Suspects"]
 

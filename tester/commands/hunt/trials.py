@@ -10,9 +10,9 @@ from typing import Any
 import pytest
 from msgspec.structs import asdict
 
+from labrpc.base.project import Project
 from labrpc.base.verdict import Verdict
 from labrpc.errors import UsageError
-from labrpc.hosts.code.project import Project
 from tester.clusters.run import Options, Plan, Run, World
 from tester.clusters.storm.small_scenario import is_small
 from tester.engine.attempt import LabTest, attempt
@@ -117,7 +117,7 @@ class TrialResult(Result, frozen=True, kw_only=True):
         undecided: if the check of a history ran out of time, the `obstacle` and the `remedy` of its `Undecided`. Such a
             run has no verdict, but has not passed either.
         project: the user's own project, if that is the code under test. None for a solution of the lab.
-        branches: the branches of the code under test that have run; see `labrpc.hosts.code.coverage`.
+        branches: the branches of the code under test that have run; see `labrpc.compiler.coverage`.
         suspects: the run's warnings; see `Run.breaches` and `Run.waived`.
         placements: the points at which one more fault could be placed; see `Run.placements`.
         decisions: all random decisions that disturbed the run. It is empty unless `Plan.recorded` is set.

@@ -13,15 +13,15 @@ import typer
 from labrpc.errors import UsageError
 from raftlab.handed_in import is_handed_in
 from tester.clusters.run import Options, Run, parse_seed
+from tester.commands.options import AllowUnsandboxed, Solution
+from tester.commands.play.server import PlayServer, open_scene
+from tester.commands.play.session import Session, new_cluster
+from tester.commands.saved_runs.failures import KeptSeed
 from tester.engine.find_test import find_test
 from tester.engine.nearest_code import nearest_code
 from tester.engine.pytest_command import run_pytest
 from tester.engine.sandboxed import confined, refusal
-from tester.report.failures.commands import KeptSeed
-from tester.report.failures.find_run import find_run
-from tester.tools.play.server import PlayServer, open_scene
-from tester.tools.play.session import Session, new_cluster
-from tester.tools.shrink.command import AllowUnsandboxed, Solution
+from tester.report.saved.find_run import find_run
 
 __all__ = ["register", "serve"]
 
@@ -154,7 +154,7 @@ def _play_failure(
 ) -> int:
     """Opens a kept failure in the player, and returns the exit code.
 
-    The failed test may need fixtures, so it runs under pytest, with the plugin `tester.plugin.play`.
+    The failed test may need fixtures, so it runs under pytest, with the plugin `tester.commands.play.plugin`.
     """
     found = find_run(name if seed is None else f"{name}-seed-{parse_seed(seed)}", Path())
     if is_handed_in(found.folder) and not allow_unsandboxed:  # it decides pytest's arguments
@@ -183,7 +183,7 @@ def _play_failure(
     arguments += ["--servers", "threads"]
     if solution is not None:
         arguments.append(f"--solution={solution}")
-    arguments += ["-p", "raftlab.plain_imports", "-p", "tester.plugin.play", "-p", "no:xdist"]
+    arguments += ["-p", "raftlab.plain_imports", "-p", "tester.commands.play.plugin", "-p", "no:xdist"]
     arguments.append(f"--play={at},{failure.journal_hash.count('+')},{port},{int(browser)}")
     arguments += ["-qq", "--capture=no", "--no-header", "--no-summary"]
     code = run_pytest(arguments)

@@ -10,10 +10,10 @@ from bisect import bisect_right
 from dataclasses import replace
 
 from labrpc.analysis.recording.host import Recorder
-from tester.judge.trace.journal_reader import Reader
-from tester.judge.trace.run_elements import RunTrace
 from tester.report.state.reader import read_states
 from tester.report.state.server_states import add_recording
+from tester.trace.journal_reader import Reader
+from tester.trace.run_elements import RunTrace
 
 __all__ = ["LiveStates"]
 

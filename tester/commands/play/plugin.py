@@ -9,13 +9,13 @@ import pytest
 from labrpc.errors import UsageError
 from tester.base.shell_words import relative
 from tester.clusters.run import Options, Run
+from tester.commands.play.command import serve
+from tester.commands.play.session import Opening, Session
 from tester.engine.graded import graded_test
+from tester.engine.plays.opening import inside_a_test
 from tester.plugin.collected_test import PytestTest
 from tester.plugin.fixtures import new_run
 from tester.plugin.options import SETTINGS
-from tester.tools.play.command import serve
-from tester.tools.play.opening import inside_a_test
-from tester.tools.play.session import Opening, Session
 
 __all__: list[str] = []
 

@@ -8,7 +8,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from typing import NamedTuple
 
-from tester.tools.play.saved_test import Step, step
+from tester.commands.play.saved_test import Step, step
 
 __all__ = ["SCENES", "Scene"]
 

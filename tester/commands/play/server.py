@@ -30,11 +30,11 @@ from labrpc.errors import UsageError
 from tester.base.pages.document import chart_page, source
 from tester.base.pages.markup import filled, join, tag
 from tester.base.shell_words import command_line, relative
-from tester.report.timeline.html_page import timeline_parts
-from tester.tools.play.saved_test import Step, save_test
-from tester.tools.play.scenes import SCENES
-from tester.tools.play.session import Session, new_cluster
-from tester.tools.play.view import view_of
+from tester.commands.play.saved_test import Step, save_test
+from tester.commands.play.scenes import SCENES
+from tester.commands.play.session import Session, new_cluster
+from tester.commands.play.view import view_of
+from tester.report.drawings.html_page import timeline_parts
 
 __all__ = ["PlayServer", "open_scene"]
 
@@ -51,7 +51,7 @@ class _Order(msgspec.Struct, forbid_unknown_fields=True):
 
 
 def open_scene(session: Session, name: str) -> None:
-    """Starts the lecture scene `name` in `session`; see `tester.tools.play.scenes`.
+    """Starts the lecture scene `name` in `session`; see `tester.commands.play.scenes`.
 
     Raises:
         UsageError: there is no such scene.
@@ -175,9 +175,12 @@ class PlayServer:
 def _page() -> bytes:
     scenes = join(tag("option", scene.title, value=name) for name, scene in SCENES.items())
     body, css, js = timeline_parts(
-        "tester play", controls=filled(source("tester.tools.play", "play.html"), scenes=scenes)
+        "tester play", controls=filled(source("tester.commands.play", "play.html"), scenes=scenes)
     )
-    css, js = join([css, source("tester.tools.play", "play.css")]), join([js, source("tester.tools.play", "play.js")])
+    css, js = (
+        join([css, source("tester.commands.play", "play.css")]),
+        join([js, source("tester.commands.play", "play.js")]),
+    )
     return chart_page("tester play", body, css=css, js=js, data=None, is_served=True).encode()
 
 

@@ -18,11 +18,11 @@ from labrpc.errors import UsageError
 from labrpc.wire.journal import Annotated, Printed, Saved, Saving
 from tester.clusters.options import forget_compiled_code
 from tester.clusters.run import Run, Stretch
-from tester.judge.trace.journal_reader import Reader
-from tester.tools.play.live_states import LiveStates
-from tester.tools.play.opening import new_story
-from tester.tools.play.saved_test import Step, step
-from tester.tools.play.story import STEPS, TICK_NS, Story
+from tester.commands.play.live_states import LiveStates
+from tester.commands.play.saved_test import Step, step
+from tester.engine.plays.opening import new_story
+from tester.engine.plays.story import STEPS, TICK_NS, Story
+from tester.trace.journal_reader import Reader
 
 __all__ = ["Opening", "Session", "new_cluster"]
 

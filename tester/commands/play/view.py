@@ -9,17 +9,17 @@ from labrpc.analysis.recording.recording import Change, Recording
 from labrpc.base.host_names import host_title, is_clerk
 from tester.clusters.raft_cluster import RaftCluster
 from tester.clusters.service_cluster import WithClerks
-from tester.judge.trace import message_text
-from tester.judge.trace.run_elements import RunTrace
+from tester.commands.play.session import Session
+from tester.engine.plays.story import kind_of
 from tester.report.case import Case
 from tester.report.causes.find_causes import Causes, find_causes
 from tester.report.clues.find_clues import clues_of
-from tester.report.timeline.page_cause import PageCause, cause_of
-from tester.report.timeline.page_code import code_of
-from tester.report.timeline.page_data import data_of
-from tester.report.timeline.page_states import RoleBar, role_bars
-from tester.tools.play.session import Session
-from tester.tools.play.story import kind_of
+from tester.report.drawings.page_cause import PageCause, cause_of
+from tester.report.drawings.page_code import code_of
+from tester.report.drawings.page_data import data_of
+from tester.report.drawings.page_states import RoleBar, role_bars
+from tester.trace import message_text
+from tester.trace.run_elements import RunTrace
 
 __all__ = ["view_of"]
 

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 import math
 
+from labrpc.analysis.replay.debugger import Break
 from labrpc.base.host_names import host_named, host_title
 from labrpc.errors import UsageError
-from labrpc.virtual.debugger import Break
 
 __all__ = ["parse_break", "parse_end", "parse_time"]
 

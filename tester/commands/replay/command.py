@@ -22,14 +22,14 @@ from labrpc.base.host_names import host_named
 from labrpc.errors import UsageError
 from labrpc.simulation.disturbance import SCHEDULES
 from tester.clusters.run import Options, parse_seed
+from tester.commands.options import AllowUnsandboxed, IgnoreRisks, Solution, Test
+from tester.commands.replay.breakpoints import parse_break, parse_end
+from tester.commands.replay.replay_server import replay_server
+from tester.commands.replay.request import ReplayRequest
 from tester.engine.debugged_run import check_lines
 from tester.engine.find_test import file_name_of, find_test, has_own_servers
 from tester.engine.sandboxed import confined
-from tester.tools.replay.breakpoints import parse_break, parse_end
-from tester.tools.replay.replay_server import replay_server
-from tester.tools.replay.request import ReplayRequest
-from tester.tools.shrink.command import AllowUnsandboxed, IgnoreRisks, Solution, Test
-from tester.tools.shrink.shrunk_run_file import ShrunkRun
+from tester.engine.shrinking.shrunk_run_file import ShrunkRun
 
 __all__ = ["FOLDER", "register", "replay"]
 

@@ -1,11 +1,11 @@
-"""The pytest plugin behind `tester replay`, loaded by `-p tester.plugin.replay` in the process that runs the test.
+"""The pytest plugin behind `tester replay`, loaded with `-p` in the process that runs the test.
 
     a run that passes   --> prints that it passes, and also saves its journal and its timeline
     --replay-until T    --> ends the run at T, and shows the state of every server
     --replay-break B    --> opens pdb in that server, while all others stand still
-    --replay-record N   --> records what host N receives and does, for `labrpc.virtual.recorded_inbox`
+    --replay-record N   --> records what host N receives and does, for `labrpc.analysis.replay.recorded_inbox`
 
-It replaces pytest's own output. Users do not set these options themselves: `tester.tools.replay.command` does.
+It replaces pytest's own output. Users do not set these options themselves: `tester.commands.replay.command` does.
 """
 
 from __future__ import annotations
@@ -17,14 +17,17 @@ from typing import Any
 
 import pytest
 
+from labrpc.analysis.replay.debugger import Break
+from labrpc.analysis.replay.recorded_inbox import InboxHead, RecordingMachines, this_python
 from labrpc.base.decision_ledger import Ledger
 from labrpc.base.host_names import host_title
 from labrpc.base.verdict import Verdict
 from labrpc.errors import RunLimitExceeded, UsageError
-from labrpc.virtual.debugger import Break
-from labrpc.virtual.recorded_inbox import InboxHead, RecordingMachines, this_python
 from labrpc.virtual.step_machine import StepMachines
 from tester.clusters.run import Options, Plan, Run
+from tester.commands.replay.breakpoints import parse_break
+from tester.commands.replay.request import HARNESS_FAULT
+from tester.commands.replay.stopped_run import stopped_run_text
 from tester.engine.attempt import Attempt, attempt
 from tester.engine.debugged_run import DebuggedRun, LeftDebugger
 from tester.engine.interrupts import lift_wall_limit
@@ -35,12 +38,9 @@ from tester.plugin.conclusion import conclude
 from tester.plugin.options import SETTINGS
 from tester.plugin.prompt import without_prompts
 from tester.plugin.report import wants_colour
-from tester.report.failures.evidence import Evidence
-from tester.report.failures.folder import write_run
-from tester.report.failures.report import Report
-from tester.tools.replay.breakpoints import parse_break
-from tester.tools.replay.request import HARNESS_FAULT
-from tester.tools.replay.stopped_run import stopped_run_text
+from tester.report.compose.evidence import Evidence
+from tester.report.compose.report import Report
+from tester.report.saved.folder import write_run
 
 __all__: list[str] = []
 

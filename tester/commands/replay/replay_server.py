@@ -9,13 +9,13 @@ from pathlib import Path
 from rich.console import Console
 from rich.text import Text
 
+from labrpc.analysis.replay.debugger import DebuggedMachines
+from labrpc.analysis.replay.recorded_inbox import Inbox, Lived, replay_alone, this_python
 from labrpc.base.host_names import host_title
 from labrpc.errors import UsageError
-from labrpc.virtual.debugger import DebuggedMachines
-from labrpc.virtual.recorded_inbox import Inbox, Lived, replay_alone, this_python
+from tester.commands.replay.request import ReplayRequest
+from tester.commands.replay.server_trace import both_in_words, print_incarnation
 from tester.engine.debugged_run import calls_breakpoint, check_lines
-from tester.tools.replay.request import ReplayRequest
-from tester.tools.replay.server_trace import both_in_words, print_incarnation
 
 __all__ = ["replay_server"]
 

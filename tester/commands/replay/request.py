@@ -15,7 +15,7 @@ from tester.engine.pytest_command import run_pytest
 from tester.engine.run_spec import RunSpec
 
 if TYPE_CHECKING:
-    from labrpc.virtual.debugger import Break
+    from labrpc.analysis.replay.debugger import Break
 
 __all__ = ["HARNESS_FAULT", "ReplayRequest"]
 
@@ -52,7 +52,7 @@ class ReplayRequest:
         plan = Plan(waives_risks=self.ignores_risks)
         command = [*RunSpec(self.test, self.seed, self.options, plan, self.shrunk).arguments()]
         command += ["--replay-folder", str(self.folder), f"--color={colour}"]
-        command += ["-p", "raftlab.plain_imports", "-p", "tester.plugin.replay", "-p", "no:xdist"]
+        command += ["-p", "raftlab.plain_imports", "-p", "tester.commands.replay.plugin", "-p", "no:xdist"]
         command += ["-qq", "--capture=no", "--no-header", "--no-summary", "-o", "console_output_style=classic"]
         if self.breaks:  # time in the debugger must not end the test
             command.append("--timeout=0")

@@ -13,15 +13,15 @@ from typing import NamedTuple
 from rich.console import Console
 from rich.text import Text
 
+from labrpc.analysis.replay.recorded_inbox import Born, Difference, Ended, Inbox, Lived, Stepped, size_of
 from labrpc.base.host_names import host_title
 from labrpc.storage.file_system.server_disk import in_words
-from labrpc.virtual.recorded_inbox import Born, Difference, Ended, Inbox, Lived, Stepped, size_of
 from labrpc.virtual.step_machine import Step
 from labrpc.wire import frames
 from tester.base.terminal_excerpt import Excerpt, clipped
-from tester.judge.trace.message_text import words
-from tester.judge.trace.packet_text import packet_text
-from tester.judge.trace.payload_decoding import value_of
+from tester.trace.message_text import words
+from tester.trace.packet_text import packet_text
+from tester.trace.payload_decoding import value_of
 
 __all__ = ["Result", "both_in_words", "print_incarnation"]
 

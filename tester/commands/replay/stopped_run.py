@@ -10,11 +10,11 @@ from rich.text import Text
 
 from labrpc.base.host_names import host_title, is_clerk
 from tester.clusters.cluster import Cluster
-from tester.judge.trace.journal_reader import read
-from tester.report.failures.report_sections import title_line
+from tester.report.compose.report_sections import title_line
+from tester.report.drawings.page_states import role_bars
+from tester.report.drawings.sequence_diagram import listing_lines
 from tester.report.story.listing import LAST_EVENTS, listing_of
-from tester.report.timeline.page_states import role_bars
-from tester.report.timeline.sequence_diagram import listing_lines
+from tester.trace.journal_reader import read
 
 __all__ = ["stopped_run_text"]
 

@@ -20,11 +20,11 @@ from rich.text import Text
 from labrpc.base.output_paths import DASH_HELP, STDOUT, name_of, output_path, write_output
 from labrpc.errors import UsageError
 from labrpc.wire.journal import Journal
-from tester.judge.trace.journal_reader import read
-from tester.report.failures import export_jsonl
-from tester.report.failures.commands import KeptSeed, Root, RunName, open_run
-from tester.report.failures.find_run import KeptRun, load
-from tester.report.timeline import perfetto
+from tester.commands.saved_runs import export_jsonl
+from tester.commands.saved_runs.failures import KeptSeed, Root, RunName, open_run
+from tester.report.drawings import perfetto
+from tester.report.saved.find_run import KeptRun, load
+from tester.trace.journal_reader import read
 
 __all__ = ["FORMATS", "export", "register"]
 

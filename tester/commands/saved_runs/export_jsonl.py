@@ -21,7 +21,7 @@ import msgspec
 
 from labrpc.wire.codec import CodecError, EnumRecord, Record, decode_record
 from labrpc.wire.journal import VERSION, Event, Journal
-from tester.report.failures.folder import Failure
+from tester.report.saved.folder import Failure
 
 __all__ = ["lines", "schema"]
 

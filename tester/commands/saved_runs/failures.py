@@ -12,9 +12,9 @@ from rich.text import Text
 
 from labrpc.errors import UsageError
 from tester.clusters.run import parse_seed
-from tester.report.failures import failure_kinds
-from tester.report.failures import folder as failures
-from tester.report.failures.find_run import KeptRun, find_run
+from tester.report.compose import failure_kinds
+from tester.report.saved import folder as failures
+from tester.report.saved.find_run import KeptRun, find_run
 
 __all__ = ["End", "KeptSeed", "Root", "RunName", "Start", "open_run", "register"]
 

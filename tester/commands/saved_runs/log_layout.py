@@ -13,7 +13,7 @@ from rich.console import Console
 from rich.text import Text
 
 from labrpc.base.host_names import host_title, is_clerk
-from tester.report.failures.log_lines import ESCAPES, LogLine, Survey
+from tester.report.compose.log_lines import ESCAPES, LogLine, Survey
 
 __all__ = ["LogColumns", "LogList", "choose_layout"]
 

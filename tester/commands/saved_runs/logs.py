@@ -24,10 +24,10 @@ from rich.text import Text
 
 from labrpc.errors import UsageError
 from tester.base.terminal_excerpt import Excerpt, clipped
-from tester.report.failures.commands import End, KeptSeed, Root, RunName, Start, open_run
-from tester.report.failures.find_run import KeptRun, hosts_named, load, period_ns
-from tester.report.failures.log_layout import choose_layout
-from tester.report.failures.log_lines import LogLine, Survey, log_lines
+from tester.commands.saved_runs.failures import End, KeptSeed, Root, RunName, Start, open_run
+from tester.commands.saved_runs.log_layout import choose_layout
+from tester.report.compose.log_lines import LogLine, Survey, log_lines
+from tester.report.saved.find_run import KeptRun, hosts_named, load, period_ns
 
 __all__ = ["register", "show_logs"]
 

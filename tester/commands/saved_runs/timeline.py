@@ -17,26 +17,26 @@ from labrpc.base.output_paths import DASH_HELP, STDOUT, name_of, output_path
 from labrpc.base.verdict import Verdict
 from labrpc.errors import UsageError
 from tester.base.terminal_excerpt import Excerpt
-from tester.judge.trace.journal_reader import read
-from tester.judge.trace.raft_exchanges import term_of
-from tester.judge.trace.run_elements import RunTrace
+from tester.commands.saved_runs.failures import End, KeptSeed, Root, RunName, Start, open_run
 from tester.report.case import Case
-from tester.report.failures.commands import End, KeptSeed, Root, RunName, Start, open_run
-from tester.report.failures.find_run import KeptRun, hosts_named, load, period_ns
-from tester.report.failures.late_recording import record_if_missing
-from tester.report.failures.report_sections import story_lines, title_line
+from tester.report.compose.report_sections import story_lines, title_line
+from tester.report.drawings.html_page import write_page
+from tester.report.drawings.pictures.choice import picture_of
+from tester.report.drawings.pictures.picture import Picture
+from tester.report.drawings.sequence_diagram import FAILURE, listing_lines
+from tester.report.drawings.short_names import ShortNames
+from tester.report.drawings.terminal_code import watch_lines
 from tester.report.omissions import STORY, Omissions
+from tester.report.saved.find_run import KeptRun, hosts_named, load, period_ns
+from tester.report.saved.late_recording import record_if_missing
 from tester.report.state.server_states import add_recording
 from tester.report.story.events import Story
 from tester.report.story.listing import LAST_EVENTS, listing_of
 from tester.report.story.old_stories import without_guesses
 from tester.report.story.selection import story_of
-from tester.report.timeline.html_page import write_page
-from tester.report.timeline.pictures.choice import picture_of
-from tester.report.timeline.pictures.picture import Picture
-from tester.report.timeline.sequence_diagram import FAILURE, listing_lines
-from tester.report.timeline.short_names import ShortNames
-from tester.report.timeline.terminal_code import watch_lines
+from tester.trace.journal_reader import read
+from tester.trace.raft_exchanges import term_of
+from tester.trace.run_elements import RunTrace
 
 __all__ = ["register", "show_timeline"]
 

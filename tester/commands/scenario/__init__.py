@@ -2,7 +2,7 @@
 
 command.py ──settings.py──> pytest ──> tests/scenario.py ──> stage.py: the cluster, faults.py and clients.py
                                │                                │
-                  tester.plugin.scenario ──> viewer.py <────────┘
+                  tester.commands.scenario.plugin ──> viewer.py <────────┘
                                                 └──> the screen, metrics.py, summary.py and page.py
 
 A scenario is an ungraded test whose settings are in its name, so it is reported, replayed and shrunk like any other.

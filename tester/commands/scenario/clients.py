@@ -8,7 +8,7 @@ from functools import partial
 
 from tester.clusters.raft_cluster import RaftCluster
 from tester.clusters.service_cluster import ReplicatedKVCluster
-from tester.judge.trace.operation_times import OperationTimes
+from tester.trace.operation_times import OperationTimes
 
 __all__ = ["RaftClients", "StoreClients"]
 

@@ -15,14 +15,14 @@ from labrpc.base.output_paths import DASH_HELP, STDOUT, check_writable, output_p
 from labrpc.errors import UsageError
 from tester.base.material import material_root
 from tester.clusters.run import Options, parse_seed
+from tester.commands.options import AllowUnsandboxed, Solution
+from tester.commands.scenario.settings import OFFERED, Settings
+from tester.commands.scenario.written_part import check_written, latest_written
 from tester.engine.nearest_code import nearest_code, own_code
 from tester.engine.pytest_command import run_pytest
 from tester.engine.run_spec import RunSpec
 from tester.engine.sandboxed import confined
-from tester.scenario.plans import SCENARIOS
-from tester.tools.scenario.settings import OFFERED, Settings
-from tester.tools.scenario.written_part import check_written, latest_written
-from tester.tools.shrink.command import AllowUnsandboxed, Solution
+from tester.load.plans import SCENARIOS
 
 __all__ = ["register"]
 
@@ -125,7 +125,7 @@ def scenario(
     console = Console(highlight=False, stderr=report == STDOUT)
     console.print(f"Running {settings.subject}; --part chooses another part.", soft_wrap=True)
     arguments = RunSpec(f"{test_file}::test_scenario[{settings}]", parse_seed(seed), options).arguments()
-    arguments += ["-p", "raftlab.plain_imports", "-p", "tester.plugin.scenario", "-p", "no:xdist"]
+    arguments += ["-p", "raftlab.plain_imports", "-p", "tester.commands.scenario.plugin", "-p", "no:xdist"]
     arguments += ["-qq", "--capture=no", "--no-header", "--no-summary", f"--scenario-port={metrics_port}"]
     arguments.append(f"--color={'yes' if console.is_terminal and not console.no_color else 'no'}")
     arguments.append(f"--scenario-page={report or _new_page(name)}")

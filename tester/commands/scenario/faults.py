@@ -10,8 +10,8 @@ from functools import partial
 from typing import NamedTuple
 
 from tester.clusters.raft_cluster import RaftCluster
-from tester.scenario.plans import Step
-from tester.tools.scenario.settings import Settings
+from tester.commands.scenario.settings import Settings
+from tester.load.plans import Step
 
 __all__ = ["Fault"]
 

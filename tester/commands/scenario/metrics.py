@@ -19,9 +19,9 @@ from prometheus_client.registry import Collector
 from labrpc.base.host_names import is_clerk
 from labrpc.base.metrics import SECONDS, SIZES, gauge
 from labrpc.wire.journal import Controlled, Delivered, Dropped, Returned, Saving, Sent
-from tester.judge.trace.payload_decoding import err_of, message_body, value_of
-from tester.judge.trace.raft_exchanges import APPEND
-from tester.tools.scenario.stage import Stage
+from tester.commands.scenario.stage import Stage
+from tester.trace.payload_decoding import err_of, message_body, value_of
+from tester.trace.raft_exchanges import APPEND
 
 __all__ = ["StageMetrics"]
 

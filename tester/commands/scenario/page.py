@@ -6,8 +6,8 @@ from collections.abc import Sequence
 
 from tester.base.pages.document import source, static_page
 from tester.base.pages.markup import Markup, join, tag
-from tester.scenario.report import Mark, over_time
-from tester.tools.scenario.summary import Summary, Table
+from tester.commands.scenario.summary import Summary, Table
+from tester.load.report import Mark, over_time
 
 __all__ = ["page_html"]
 
@@ -31,7 +31,7 @@ def page_html(summary: Summary, *, failure_url: str, printed: Sequence[str]) -> 
     if printed:
         sections.append(tag("section", tag("h2", "What your code printed"), tag("pre", "\n".join(printed))))
     body = join([tag("header", *header), tag("main", *sections)])
-    return static_page(title, body, css=source("tester.scenario", "report.css"))
+    return static_page(title, body, css=source("tester.load", "report.css"))
 
 
 def _figures(summary: Summary) -> Markup:

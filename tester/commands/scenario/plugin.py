@@ -8,6 +8,10 @@ import pytest
 
 from labrpc.base.code_rules import CALLS_RETURN, RUN_BUDGET, RUN_LIMIT
 from labrpc.base.verdict import Verdict
+from tester.commands.replay.request import HARNESS_FAULT
+from tester.commands.scenario.stage import Stage, WatchedRun
+from tester.commands.scenario.summary import Ending, ending_without_failure
+from tester.commands.scenario.viewer import Viewer
 from tester.engine.attempt import Attempt, attempt
 from tester.engine.interrupts import STOPPED
 from tester.engine.slow_machine import fair_verdict
@@ -19,10 +23,6 @@ from tester.plugin.conclusion import conclude
 from tester.plugin.options import SETTINGS
 from tester.plugin.output import printed_line
 from tester.plugin.report import verdict_alone
-from tester.tools.replay.request import HARNESS_FAULT
-from tester.tools.scenario.stage import Stage, WatchedRun
-from tester.tools.scenario.summary import Ending, ending_without_failure
-from tester.tools.scenario.viewer import Viewer
 
 __all__: list[str] = []
 

@@ -8,7 +8,7 @@ import msgspec
 
 from labrpc.errors import UsageError
 from tester.base.text import listed, shortened
-from tester.scenario.plans import SCENARIOS, Step, make_plan
+from tester.load.plans import SCENARIOS, Step, make_plan
 
 __all__ = ["MOST_OPERATIONS", "OFFERED", "Settings"]
 

@@ -15,16 +15,16 @@ from tester.clusters.raft_cluster import ELECTION_TIMEOUT, RaftCluster
 from tester.clusters.run import Run
 from tester.clusters.service_cluster import ReplicatedKVCluster
 from tester.clusters.storm import calm
+from tester.commands.scenario.clients import RaftClients, StoreClients
+from tester.commands.scenario.faults import Fault
+from tester.commands.scenario.settings import MOST_OPERATIONS, Settings
+from tester.commands.scenario.stopwatch import Stopwatch
 from tester.judge.scope import Scope
-from tester.judge.trace.raft_exchanges import INSTALL
-from tester.judge.trace.raft_trace import TraceListener
-from tester.scenario.load_statistics import LoadStatistics
-from tester.scenario.recoveries import Happened
-from tester.scenario.screen import ServerState
-from tester.tools.scenario.clients import RaftClients, StoreClients
-from tester.tools.scenario.faults import Fault
-from tester.tools.scenario.settings import MOST_OPERATIONS, Settings
-from tester.tools.scenario.stopwatch import Stopwatch
+from tester.load.load_statistics import LoadStatistics
+from tester.load.recoveries import Happened
+from tester.load.screen import ServerState
+from tester.trace.raft_exchanges import INSTALL
+from tester.trace.raft_trace import TraceListener
 
 __all__ = ["Call", "Stage", "WatchedRun"]
 

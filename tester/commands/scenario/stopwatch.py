@@ -3,10 +3,10 @@
 from __future__ import annotations
 
 from labrpc.wire.journal import Applied, Delivered, Dropped, Journal, Sent
-from tester.judge.trace.operation_times import PUT, OperationTimes
-from tester.judge.trace.payload_decoding import apply_msg, message_body
-from tester.judge.trace.raft_exchanges import APPEND, Append, exchange_of
-from tester.judge.trace.run_elements import Message
+from tester.trace.operation_times import PUT, OperationTimes
+from tester.trace.payload_decoding import apply_msg, message_body
+from tester.trace.raft_exchanges import APPEND, Append, exchange_of
+from tester.trace.run_elements import Message
 
 __all__ = ["Stopwatch"]
 

@@ -9,13 +9,13 @@ from typing import NamedTuple
 
 from labrpc.base.histogram import Histogram, merged
 from tester.clusters.raft_cluster import ELECTION_TIMEOUT
+from tester.commands.scenario.settings import MOST_OPERATIONS, OFFERED
+from tester.commands.scenario.stage import Call, Stage
+from tester.load.backlog import Backlog
+from tester.load.outcome import Outcome
+from tester.load.plans import SCENARIOS
+from tester.load.recoveries import Happened, calm_seconds, judge_recoveries
 from tester.porcupine import CheckResult, check_operations
-from tester.scenario.backlog import Backlog
-from tester.scenario.outcome import Outcome
-from tester.scenario.plans import SCENARIOS
-from tester.scenario.recoveries import Happened, calm_seconds, judge_recoveries
-from tester.tools.scenario.settings import MOST_OPERATIONS, OFFERED
-from tester.tools.scenario.stage import Call, Stage
 
 __all__ = ["Ending", "Summary", "Table", "ending_without_failure", "outcome_of"]
 

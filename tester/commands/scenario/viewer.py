@@ -18,12 +18,12 @@ from rich.text import Text
 from labrpc.base.output_paths import STDOUT, name_of, write_output
 from tester.base.shell_words import relative
 from tester.base.text import clauses, shortened
-from tester.report.failures.log_lines import ESCAPES
-from tester.scenario.screen import Moment, Screen, line, overview
-from tester.tools.scenario.metrics import StageMetrics
-from tester.tools.scenario.page import page_html
-from tester.tools.scenario.stage import Stage
-from tester.tools.scenario.summary import Ending, Summary, Table
+from tester.commands.scenario.metrics import StageMetrics
+from tester.commands.scenario.page import page_html
+from tester.commands.scenario.stage import Stage
+from tester.commands.scenario.summary import Ending, Summary, Table
+from tester.load.screen import Moment, Screen, line, overview
+from tester.report.compose.log_lines import ESCAPES
 
 __all__ = ["Viewer"]
 

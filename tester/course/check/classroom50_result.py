@@ -12,7 +12,7 @@ from decimal import Decimal
 from typing import Any
 
 from labrpc.errors import UsageError
-from tester.course.runs.scores import SubmissionScore
+from tester.course.grading.scores import SubmissionScore
 
 __all__ = ["result_of", "submission_in"]
 

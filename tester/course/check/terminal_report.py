@@ -13,10 +13,10 @@ from rich.console import Console
 
 from tester.base.text import some
 from tester.course.commands import say
-from tester.course.rules.course_rules import Rules
-from tester.course.runs.jobs_and_outcomes import Outcome
-from tester.course.runs.lost_points import loss_lines
-from tester.course.runs.scores import PartScore, SubmissionScore, TestScore, shown
+from tester.course.grading.jobs_and_outcomes import Outcome
+from tester.course.grading.lost_points import loss_lines
+from tester.course.grading.scores import PartScore, SubmissionScore, TestScore, shown
+from tester.course.settings.course_rules import Rules
 from tester.parts import PARTS
 
 __all__ = ["show_part", "show_secret_tests", "show_summary"]

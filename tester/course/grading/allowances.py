@@ -16,7 +16,7 @@ from fractions import Fraction
 import msgspec
 from msgspec.structs import replace
 
-from tester.course.rules.course_rules import Rules
+from tester.course.settings.course_rules import Rules
 from tester.course.submission.submission import Submission
 
 __all__ = ["Allowance", "with_slip_days"]

@@ -5,12 +5,12 @@ from __future__ import annotations
 import dataclasses
 
 from tester.engine.graded import graded_test
-from tester.report.failures.evidence import Evidence
-from tester.report.failures.log_lines import ESCAPES
-from tester.report.failures.report import Report, place_in, whole_report
-from tester.report.failures.report_page import pages_of
-from tester.report.failures.report_text import report_text
-from tester.report.failures.second_run import SecondRun
+from tester.report.compose.evidence import Evidence
+from tester.report.compose.log_lines import ESCAPES
+from tester.report.compose.report import Report, place_in, whole_report
+from tester.report.compose.report_page import pages_of
+from tester.report.compose.report_text import report_text
+from tester.report.compose.second_run import SecondRun
 from tester.report.omissions import Omissions
 
 __all__ = ["DRAWN_EVENTS", "NO_REPLAY", "artefacts_of"]

@@ -12,8 +12,8 @@ from rich.console import Console
 
 from tester.base.text import some
 from tester.course.commands import warn
-from tester.course.runs.grades_database import Store
-from tester.course.runs.passed_runs import PassedRuns
+from tester.course.grading.grades_database import Store
+from tester.course.grading.passed_runs import PassedRuns
 from tester.engine.run_inputs import InputWatch
 
 __all__ = ["watching_data"]

@@ -28,8 +28,8 @@ import msgspec
 from labrpc.base.verdict import Verdict
 from labrpc.errors import HarnessError, UsageError
 from raftlab.handed_in import DATABASE
-from tester.course.rules.arrival import Arrival
-from tester.course.runs.jobs_and_outcomes import Job, Outcome, Status
+from tester.course.grading.jobs_and_outcomes import Job, Outcome, Status
+from tester.course.settings.arrival import Arrival
 from tester.course.submission.submission import Refusal, Submission
 from tester.engine.risks import is_only_risk
 from tester.judge.old_verdicts import read_old_verdict

@@ -5,9 +5,9 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Iterator, Mapping
 
 from labrpc.errors import UsageError
-from tester.course.rules.course_rules import Rules
-from tester.course.rules.seeds import Seeds
-from tester.course.runs.jobs_and_outcomes import Job
+from tester.course.grading.jobs_and_outcomes import Job
+from tester.course.settings.course_rules import Rules
+from tester.course.settings.seeds import Seeds
 from tester.course.submission.submission import Submission
 from tester.course.submission.submission_names import safe_name
 from tester.parts import packages_of

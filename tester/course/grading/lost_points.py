@@ -7,11 +7,11 @@ from dataclasses import dataclass
 from decimal import Decimal
 from typing import NamedTuple
 
-from tester.course.rules.rounding import rounded
-from tester.course.runs.jobs_and_outcomes import Outcome
-from tester.course.runs.scores import SubmissionScore, TestScore, shown
+from tester.course.grading.jobs_and_outcomes import Outcome
+from tester.course.grading.scores import SubmissionScore, TestScore, shown
+from tester.course.settings.rounding import rounded
 from tester.judge.old_verdicts import OLD
-from tester.report.failures.failure_kinds import rule_title
+from tester.report.compose.failure_kinds import rule_title
 
 __all__ = ["Loss", "loss_lines", "losses"]
 

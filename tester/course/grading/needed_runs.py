@@ -11,8 +11,8 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping
 
 from labrpc.base.code_rules import CALLS_RETURN, IS_IMPLEMENTED, NO_SPIN, STARTS
-from tester.course.rules.course_rules import TestRule
-from tester.course.runs.jobs_and_outcomes import Job, Outcome, Status
+from tester.course.grading.jobs_and_outcomes import Job, Outcome, Status
+from tester.course.settings.course_rules import TestRule
 
 __all__ = ["TRIES", "NeededRuns"]
 

@@ -15,10 +15,10 @@ from decimal import Decimal
 from statistics import NormalDist
 
 from labrpc.errors import UsageError
-from tester.course.rules.course_rules import TestRule
-from tester.course.rules.rounding import rounded, shown
-from tester.course.rules.run_tally import RunTally
-from tester.course.runs.jobs_and_outcomes import Outcome, Status
+from tester.course.grading.jobs_and_outcomes import Outcome, Status
+from tester.course.settings.course_rules import TestRule
+from tester.course.settings.rounding import rounded, shown
+from tester.course.settings.run_tally import RunTally
 from tester.engine.risks import cost_sentence
 from tester.engine.status import counts_as
 

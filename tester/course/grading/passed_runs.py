@@ -17,9 +17,9 @@ from pathlib import Path
 
 import msgspec
 
-from labrpc.hosts.code.disk_cache import cache_folder
-from tester.course.runs.grades_database import Store
-from tester.course.runs.jobs_and_outcomes import Job, Outcome, Status
+from labrpc.compiler.disk_cache import cache_folder
+from tester.course.grading.grades_database import Store
+from tester.course.grading.jobs_and_outcomes import Job, Outcome, Status
 from tester.course.submission.deciding_files import digests_by_part, stays_in_its_part
 from tester.course.submission.given_files import as_run
 from tester.course.submission.read_submission import in_child

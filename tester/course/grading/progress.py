@@ -8,12 +8,12 @@ from collections.abc import Mapping, Sequence
 from rich.console import Console
 
 from tester.course.commands import say, warn
-from tester.course.rules.course_rules import Rules
-from tester.course.runs.grades_database import Store
-from tester.course.runs.jobs_and_outcomes import Job, Outcome, Status
-from tester.course.runs.passed_runs import PassedRuns
-from tester.course.runs.run_jobs import do_jobs
-from tester.course.runs.worker_pool import Pool
+from tester.course.grading.grades_database import Store
+from tester.course.grading.jobs_and_outcomes import Job, Outcome, Status
+from tester.course.grading.passed_runs import PassedRuns
+from tester.course.grading.run_jobs import do_jobs
+from tester.course.grading.worker_pool import Pool
+from tester.course.settings.course_rules import Rules
 from tester.engine.progress_line import ProgressLine
 
 __all__ = ["GradingProgress", "say_reused"]

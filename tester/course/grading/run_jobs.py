@@ -8,7 +8,7 @@ server's process was killed or hung, or the run exceeded its wall limit. The sec
 
 With one worker, the job is repeated at once, so that a grading that hits its time limit has as many final results as
 possible. With several workers, the test's other runs wait for the second result, because it may make them needless (see
-`tester.course.runs.needed_runs`).
+`tester.course.grading.needed_runs`).
 """
 
 from __future__ import annotations
@@ -18,11 +18,11 @@ from collections.abc import Callable, Iterable, Iterator, Sequence
 from msgspec.structs import asdict, replace
 
 from labrpc.base.verdict import Rule
-from tester.course.rules.course_rules import TestRule
-from tester.course.runs.grades_database import Store
-from tester.course.runs.jobs_and_outcomes import Job, Outcome, Status
-from tester.course.runs.needed_runs import NeededRuns
-from tester.course.runs.worker_pool import Lost, Pool, Task
+from tester.course.grading.grades_database import Store
+from tester.course.grading.jobs_and_outcomes import Job, Outcome, Status
+from tester.course.grading.needed_runs import NeededRuns
+from tester.course.grading.worker_pool import Lost, Pool, Task
+from tester.course.settings.course_rules import TestRule
 from tester.course.submission.given_files import as_run
 from tester.engine.result import Result
 

@@ -17,12 +17,12 @@ from pathlib import Path
 from types import MappingProxyType
 from typing import NamedTuple
 
-from tester.course.rules.course_rules import LateRule, Rules, TestRule
-from tester.course.rules.rounding import rounded, shown
-from tester.course.runs.allowances import Allowance
-from tester.course.runs.jobs_and_outcomes import Outcome
-from tester.course.runs.needed_runs import NeededRuns
-from tester.course.runs.one_test_score import TestScore, percent, score_test, wilson
+from tester.course.grading.allowances import Allowance
+from tester.course.grading.jobs_and_outcomes import Outcome
+from tester.course.grading.needed_runs import NeededRuns
+from tester.course.grading.one_test_score import TestScore, percent, score_test, wilson
+from tester.course.settings.course_rules import LateRule, Rules, TestRule
+from tester.course.settings.rounding import rounded, shown
 from tester.course.submission.submission import Submission
 from tester.parts import packages_of
 

@@ -21,7 +21,7 @@ from raftlab.labs import is_small_lab
 from raftlab.scratch_files import python_path
 from tester.base.course_parts import VARIABLE as COURSE_VARIABLE
 from tester.base.material import material_root
-from tester.course.runs.jobs_and_outcomes import Job, Status, Task
+from tester.course.grading.jobs_and_outcomes import Job, Status, Task
 from tester.engine.pool import Limits, Lost, WorkerProcess, in_parallel
 from tester.engine.result import Result
 from tester.engine.run_inputs import InputWatch
@@ -80,7 +80,7 @@ class Worker(WorkerProcess):
         program: the module that the process runs; it must answer each `Task` with a `Result`.
     """
 
-    def __init__(self, folder: Path, *, limits: Limits, program: str = "tester.course.runs.worker") -> None:
+    def __init__(self, folder: Path, *, limits: Limits, program: str = "tester.course.grading.worker") -> None:
         roots = [*filter(is_small_lab, [material_root()]), Path(tester.__file__).parent.parent]
         environment = {name: os.environ[name] for name in _PASSED_ON if name in os.environ}
         environment["PYTHONPATH"] = python_path(*roots)
@@ -128,7 +128,7 @@ class LocalPool:
         folder: Path,
         *,
         limits: Limits | None = None,
-        program: str = "tester.course.runs.worker",
+        program: str = "tester.course.grading.worker",
         inputs: InputWatch | None = None,
     ) -> None:
         self._workers = [

@@ -7,7 +7,7 @@ from collections.abc import Iterable
 
 import msgspec
 
-from tester.course.rules.days_late import days_between
+from tester.course.settings.days_late import days_between
 
 __all__ = ["Arrival"]
 

@@ -19,10 +19,10 @@ from labrpc.errors import UsageError
 from raftlab.labs import PYTHON_VERSION, python_of
 from tester.base.course_parts import KEYS, Declarations, active_course, use_course
 from tester.base.course_table import INSTRUCTOR, CourseTable, suggestion
-from tester.course.rules.instructor_table import InstructorTable
-from tester.course.rules.point_rules import POLICIES, VISIBILITIES, LateRule
-from tester.course.rules.run_counts import table_names
-from tester.course.rules.semester_calendar import Dates, dates_from
+from tester.course.settings.instructor_table import InstructorTable
+from tester.course.settings.point_rules import POLICIES, VISIBILITIES, LateRule
+from tester.course.settings.run_counts import table_names
+from tester.course.settings.semester_calendar import Dates, dates_from
 from tester.parts import PARTS
 
 __all__ = ["NO_COURSE", "Course", "Inherited", "course_from", "load_course"]

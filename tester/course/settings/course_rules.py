@@ -15,10 +15,10 @@ from typing import Any, NamedTuple
 from labrpc.errors import UsageError
 from tester.base.course_parts import FILE, active_course, course_files
 from tester.base.material import LABS
-from tester.course.rules.course_file import Course
-from tester.course.rules.grading_options import graded_here
-from tester.course.rules.point_rules import POLICIES, VISIBILITIES, LateRule, TestRule
-from tester.course.rules.run_counts import run_count
+from tester.course.settings.course_file import Course
+from tester.course.settings.grading_options import graded_here
+from tester.course.settings.point_rules import POLICIES, VISIBILITIES, LateRule, TestRule
+from tester.course.settings.run_counts import run_count
 from tester.engine.graded import graded_parts, withheld_tests
 from tester.parts import ELECTIVE, PARTS, part_of
 

@@ -19,7 +19,7 @@ from tester.base.material import LABS, material_root
 from tester.base.shell_words import relative
 from tester.base.text import some
 from tester.clusters.cluster_table import CLUSTERS
-from tester.course.rules.course_file import Course
+from tester.course.settings.course_file import Course
 from tester.engine.canonical_code import canonical
 from tester.engine.graded import GradedTest, all_tests
 from tester.parts import PACKAGES, TABLE, part_of

@@ -19,7 +19,7 @@ from tester.engine.sandboxed import why_not_sandboxed
 
 __all__ = ["ENTRIES", "graded_here", "options", "sandbox", "suite_digest", "suite_here", "why_not_sandboxed"]
 
-ENTRIES = ("tester.course.runs.worker", "tester.course.runs.run_jobs")
+ENTRIES = ("tester.course.grading.worker", "tester.course.grading.run_jobs")
 """The entry modules of a graded run: `worker` makes the run, and `run_jobs` turns its result into an outcome."""
 
 

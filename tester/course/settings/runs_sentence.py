@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 from tester.base.text import listed
-from tester.course.rules.course_file import Course
-from tester.course.rules.course_rules import Rules, TestRule
-from tester.course.rules.run_counts import run_count
+from tester.course.settings.course_file import Course
+from tester.course.settings.course_rules import Rules, TestRule
+from tester.course.settings.run_counts import run_count
 
 __all__ = ["runs_sentence"]
 

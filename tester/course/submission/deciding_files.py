@@ -6,7 +6,7 @@ import re
 from collections import Counter
 from collections.abc import Mapping
 
-from labrpc.hosts.code.outline import outline_of
+from labrpc.compiler.outline import outline_of
 from tester.course.submission.imported_modules import imported_modules, module_of
 from tester.course.submission.read_submission import digest_of
 from tester.engine.graded import GradedTest

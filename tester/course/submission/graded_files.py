@@ -16,7 +16,7 @@ import re
 from collections.abc import Collection, Iterable, Iterator, Sequence
 from typing import NamedTuple
 
-from labrpc.hosts.code.outline import may_be_a_helper, outline_of
+from labrpc.compiler.outline import may_be_a_helper, outline_of
 from tester.course.submission.folders_and_archives import (
     ARCHIVES,
     MOST_FILE,

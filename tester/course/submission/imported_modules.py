@@ -5,7 +5,7 @@ from __future__ import annotations
 import unicodedata
 from collections.abc import Iterable, Mapping
 
-from labrpc.hosts.code.outline import outline_of
+from labrpc.compiler.outline import outline_of
 
 __all__ = ["imported_modules", "module_of"]
 

@@ -17,7 +17,7 @@ from typing import NamedTuple
 
 from ruff import find_ruff_bin
 
-from labrpc.hosts.code.outline import syntax_tree
+from labrpc.compiler.outline import syntax_tree
 from tester.course.submission.folders_and_archives import Refused
 from tester.course.submission.given_files import as_run, own_files
 from tester.course.submission.graded_files import one_line

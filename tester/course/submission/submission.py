@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 
-from tester.course.rules.arrival import Arrival
+from tester.course.settings.arrival import Arrival
 
 __all__ = ["Refusal", "Submission"]
 

@@ -9,8 +9,8 @@ import unicodedata
 from collections.abc import Collection, Mapping
 from pathlib import Path
 
+from labrpc.compiler.outline import may_be_a_helper
 from labrpc.errors import HarnessError
-from labrpc.hosts.code.outline import may_be_a_helper
 from tester.parts import PACKAGES
 
 __all__ = ["PACKAGES", "alike", "folder_list", "is_name", "readable", "safe_name", "write_files"]

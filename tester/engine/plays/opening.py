@@ -19,8 +19,8 @@ from tester.clusters.raft_cluster import RaftCluster
 from tester.clusters.run import Run
 from tester.clusters.service_cluster import ReplicatedKVCluster
 from tester.engine.graded import graded_test
-from tester.tools.play.story import Story
-from tester.tools.shrink.shrunk_run_file import ShrunkRun
+from tester.engine.plays.story import Story
+from tester.engine.shrinking.shrunk_run_file import ShrunkRun
 
 __all__ = ["LONGEST_S", "MOST_SERVERS", "inside_a_test", "new_story", "saved_story"]
 

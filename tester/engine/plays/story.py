@@ -24,8 +24,8 @@ from tester.clusters.clerks import Clerk
 from tester.clusters.cluster import Cluster
 from tester.clusters.raft_cluster import RaftCluster
 from tester.clusters.service_cluster import RSMCluster, WithClerks
-from tester.judge.trace.payload_decoding import message_body
-from tester.judge.trace.raft_exchanges import APPEND, VOTE, pre_vote_flag
+from tester.trace.payload_decoding import message_body
+from tester.trace.raft_exchanges import APPEND, VOTE, pre_vote_flag
 
 __all__ = ["STEPS", "TICK_NS", "Story", "kind_of"]
 

@@ -37,8 +37,8 @@ from labrpc.errors import CodeFault, InvariantViolation, RunLimitExceeded
 from tester.clusters.run import Options, Plan, Run, reference_root
 from tester.engine import interrupts
 from tester.engine.attempt import Attempt, execute
-from tester.judge.trace.decision_origins import COMMANDS, origin_of
-from tester.tools.shrink.delta_debugging import Budget, Shrinker
+from tester.engine.shrinking.delta_debugging import Budget, Shrinker
+from tester.trace.decision_origins import COMMANDS, origin_of
 
 __all__ = ["CannotShrink", "Shrunk", "failure_kind", "shrink_run"]
 

@@ -25,9 +25,9 @@ from typing import Any
 from labrpc.base.folder_walk import walk
 from labrpc.errors import HarnessError
 from labrpc.storage.files import replacing
-from tester.course.rules.course_file import load_course
-from tester.course.rules.course_rules import Rules, rules_of
-from tester.course.runs.grades_database import Store
+from tester.course.grading.grades_database import Store
+from tester.course.settings.course_file import load_course
+from tester.course.settings.course_rules import Rules, rules_of
 from tester.engine.interrupts import STOPPED
 from tester.engine.worker_count import worker_count
 from tester.instructor.platforms.gradescope import DEFAULT_BYTES, days_late, users_in

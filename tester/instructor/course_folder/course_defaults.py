@@ -22,10 +22,10 @@ from raftlab.labs import MARKER
 from tester.base.course_parts import FILE, read_course
 from tester.base.course_table import INSTRUCTOR
 from tester.course.commands import names, say, warn
-from tester.course.rules.course_file import Course, load_course
-from tester.course.rules.course_rules import rules_of
-from tester.course.rules.instructor_table import InstructorTable, alternatives_of
-from tester.instructor.course_secret import check_secret, keep_private
+from tester.course.settings.course_file import Course, load_course
+from tester.course.settings.course_rules import rules_of
+from tester.course.settings.instructor_table import InstructorTable, alternatives_of
+from tester.instructor.course_folder.course_secret import check_secret, keep_private
 
 __all__ = ["course_here", "saved_list", "with_course_defaults"]
 

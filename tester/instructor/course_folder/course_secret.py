@@ -21,12 +21,12 @@ from tester.base.material import is_packed
 from tester.base.stored_files import decoded
 from tester.base.text import listed
 from tester.course.commands import say, warn
-from tester.course.rules.course_file import Course
-from tester.course.rules.seeds import read_secret
-from tester.course.runs.grades_database import FILE as GRADES
-from tester.course.runs.passed_runs import FILE as PASSED_RUNS
+from tester.course.grading.grades_database import FILE as GRADES
+from tester.course.grading.passed_runs import FILE as PASSED_RUNS
+from tester.course.settings.course_file import Course
+from tester.course.settings.seeds import read_secret
 from tester.course.update.marker import marker_in
-from tester.instructor.git_ignore import GITIGNORE, ignore_file, ignore_in
+from tester.instructor.course_folder.git_ignore import GITIGNORE, ignore_file, ignore_in
 
 __all__ = ["WORK", "check_secret", "create_secret", "guard_secret", "ignore_results", "keep_private", "secret_text"]
 

@@ -16,7 +16,7 @@ import tomli_w
 from labrpc.errors import UsageError
 from tester.base.course_parts import FILE, read_course
 from tester.base.course_table import INSTRUCTOR
-from tester.course.rules.course_file import Course
+from tester.course.settings.course_file import Course
 from tester.course.update.marker import digest_of
 
 __all__ = ["Stamp", "about_other_lab", "check_owner", "stamp_of", "without_table"]

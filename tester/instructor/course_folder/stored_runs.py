@@ -6,9 +6,9 @@ import json
 from dataclasses import replace
 from pathlib import Path
 
-from tester.course.rules.course_file import Course
-from tester.course.rules.course_rules import Rules, TestRule
-from tester.course.runs.grades_database import stored_fact
+from tester.course.grading.grades_database import stored_fact
+from tester.course.settings.course_file import Course
+from tester.course.settings.course_rules import Rules, TestRule
 
 __all__ = ["GRADED_POLICIES", "with_stored_runs"]
 

@@ -16,60 +16,60 @@ from typing import Any
 import typer
 from rich.console import Console
 
+from labrpc.analysis.replay.recorded_inbox import this_python
 from labrpc.base.systems import demand_fork
 from labrpc.errors import UsageError
-from labrpc.virtual.recorded_inbox import this_python
 from raftlab.handed_in import note_sources
 from tester.base.course_parts import FILE
 from tester.base.material import HARNESS_ROOT
 from tester.base.text import some
 from tester.course import commands
 from tester.course.commands import as_command, say, say_stopped, warn
-from tester.course.rules import grading_options
-from tester.course.rules.course_file import Course
-from tester.course.rules.course_rules import Rules, rules_of
-from tester.course.rules.course_tests import check_course_tests
-from tester.course.rules.instructor_table import InstructorTable
-from tester.course.rules.runs_sentence import runs_sentence
-from tester.course.rules.seeds import HiddenSeeds, Seeds, read_secret, read_seeds
-from tester.course.runs.changed_data import watching_data
-from tester.course.runs.grades_database import FILE as GRADES
-from tester.course.runs.grades_database import Store
-from tester.course.runs.job_plan import check_runs, jobs_of
-from tester.course.runs.passed_runs import FILE as PASSED_RUNS
-from tester.course.runs.passed_runs import PassedRuns
-from tester.course.runs.progress import GradingProgress, say_reused
-from tester.course.runs.run_jobs import needed_jobs
-from tester.course.runs.scores import Scale
-from tester.course.runs.worker_pool import Limits, LocalPool, Pool
+from tester.course.grading.changed_data import watching_data
+from tester.course.grading.grades_database import FILE as GRADES
+from tester.course.grading.grades_database import Store
+from tester.course.grading.job_plan import check_runs, jobs_of
+from tester.course.grading.passed_runs import FILE as PASSED_RUNS
+from tester.course.grading.passed_runs import PassedRuns
+from tester.course.grading.progress import GradingProgress, say_reused
+from tester.course.grading.run_jobs import needed_jobs
+from tester.course.grading.scores import Scale
+from tester.course.grading.worker_pool import Limits, LocalPool, Pool
+from tester.course.settings import grading_options
+from tester.course.settings.course_file import Course
+from tester.course.settings.course_rules import Rules, rules_of
+from tester.course.settings.course_tests import check_course_tests
+from tester.course.settings.instructor_table import InstructorTable
+from tester.course.settings.runs_sentence import runs_sentence
+from tester.course.settings.seeds import HiddenSeeds, Seeds, read_secret, read_seeds
 from tester.course.submission.submission import Refusal, Submission
 from tester.engine.interrupts import STOPPED, stops_on_sigterm
 from tester.engine.nearest_code import own_code
 from tester.engine.run_inputs import InputWatch
 from tester.engine.worker_count import worker_count
-from tester.instructor.cost_of_runs import cpu_time_sentence
-from tester.instructor.course_defaults import with_course_defaults
-from tester.instructor.course_secret import WORK, guard_secret, ignore_results
-from tester.instructor.grade_request import GradeRequest
-from tester.instructor.intake.one_for_each_student import Taken
-from tester.instructor.lists.safe_text import plain
-from tester.instructor.record_reports import record, unrecorded_runs
+from tester.instructor.course_folder.course_defaults import with_course_defaults
+from tester.instructor.course_folder.course_secret import WORK, guard_secret, ignore_results
+from tester.instructor.course_folder.stored_runs import with_stored_runs
+from tester.instructor.grade.cost_of_runs import cpu_time_sentence
+from tester.instructor.grade.record_reports import record, unrecorded_runs
+from tester.instructor.grade.request import GradeRequest
 from tester.instructor.release.drift import drift
 from tester.instructor.results.dry_run import print_submissions
 from tester.instructor.results.results_folder import is_ours, make_private
 from tester.instructor.results.terminal_tables import points_table
 from tester.instructor.results.unrun_work import unrun_causes, unrun_lines
 from tester.instructor.results.write_results import check_place, write
+from tester.instructor.roster.changed_tests import record_tests
+from tester.instructor.roster.changes import changes, days_that_stay
+from tester.instructor.roster.downloads.one_for_each_student import Taken
+from tester.instructor.roster.facts import Facts, stored_course
+from tester.instructor.roster.migrate import open_store, recall_shown
+from tester.instructor.roster.points import Points, derive, without_work
+from tester.instructor.roster.read_class import ClassInput, read_class
+from tester.instructor.roster.slip_days import overspent
+from tester.instructor.roster.todays_rules import CourseFile, check_course_file, record_policies, with_todays_rules
 from tester.instructor.similar.similar_code import GIVES_RAFT, FlaggedPairs, flagged_pairs, similar_line
-from tester.instructor.stored_runs import with_stored_runs
-from tester.instructor.term.changed_tests import record_tests
-from tester.instructor.term.changes import changes, days_that_stay
-from tester.instructor.term.facts import Facts, stored_course
-from tester.instructor.term.migrate import open_store, recall_shown
-from tester.instructor.term.points import Points, derive, without_work
-from tester.instructor.term.read_class import ClassInput, read_class
-from tester.instructor.term.slip_days import overspent
-from tester.instructor.term.todays_rules import CourseFile, check_course_file, record_policies, with_todays_rules
+from tester.instructor.spreadsheets.safe_text import plain
 
 __all__ = ["grade", "register"]
 
@@ -495,7 +495,7 @@ def _pool(request: GradeRequest, inputs: InputWatch) -> Pool:
     limits = Limits(wall_s=request.wall_limit)
     if request.scheduler is None:
         return LocalPool(request.workers or worker_count(), request.out / WORK, limits=limits, inputs=inputs)
-    from tester.instructor.dask_pool import DaskPool
+    from tester.instructor.grade.dask_pool import DaskPool
 
     return DaskPool(request.scheduler, allow_unsandboxed=request.allow_unsandboxed, limits=limits, inputs=inputs)
 

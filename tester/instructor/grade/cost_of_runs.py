@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import statistics
 
-from tester.course.rules.course_rules import Rules
-from tester.course.rules.run_counts import tuned_table
+from tester.course.settings.course_rules import Rules
+from tester.course.settings.run_counts import tuned_table
 from tester.parts import TABLE
 
 __all__ = ["cpu_seconds", "cpu_time_sentence"]

@@ -24,14 +24,14 @@ from concurrent.futures import FIRST_COMPLETED, Future, wait
 from pathlib import Path
 from typing import Any, NamedTuple
 
+from labrpc.analysis.replay.recorded_inbox import this_python
 from labrpc.errors import UsageError
-from labrpc.virtual.recorded_inbox import this_python
 from tester.base.course_parts import VARIABLE, use_inherited_course
 from tester.base.material import LABS
 from tester.base.text import some
-from tester.course.rules import grading_options
-from tester.course.runs.jobs_and_outcomes import Job
-from tester.course.runs.worker_pool import Limits, Lost, Task, Worker
+from tester.course.grading.jobs_and_outcomes import Job
+from tester.course.grading.worker_pool import Limits, Lost, Task, Worker
+from tester.course.settings import grading_options
 from tester.engine import code_fingerprint
 from tester.engine.result import Result
 from tester.engine.run_inputs import InputWatch, hashes_of_data

@@ -11,11 +11,11 @@ from rich.console import Console
 
 from labrpc.errors import UsageError
 from tester.clusters.run import parse_seed
+from tester.commands.replay import command
 from tester.course.commands import say
 from tester.engine.find_test import find_test
 from tester.engine.risks import earlier_rule
 from tester.judge.data_races import NO_RACE
-from tester.tools.replay import command
 
 __all__ = ["register"]
 
@@ -68,7 +68,10 @@ def _replay(
 
 def _graded_options(student: str, results: Path | None, given: dict[str, Any]) -> dict[str, Any]:
     """Returns the options that repeat the student's graded run, and says which run that is."""
-    from tester.instructor.graded_work import graded_work, results_here  # imported late: most replays do not need it
+    from tester.instructor.grade.graded_work import (  # imported late: most replays do not need it
+        graded_work,
+        results_here,
+    )
 
     for name in ("solution", "shrunk", "schedule"):
         if given[name] is not None:

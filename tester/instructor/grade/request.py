@@ -9,7 +9,7 @@ from typing import Annotated
 import typer
 
 from tester.course.commands import ALL_RUNS, FRESH, PARTS, WALL_LIMIT, WORKERS
-from tester.course.rules.course_file import NO_COURSE, Course
+from tester.course.settings.course_file import NO_COURSE, Course
 
 __all__ = ["GradeRequest"]
 

@@ -13,12 +13,12 @@ from decimal import Decimal
 
 from labrpc.errors import UsageError
 from tester.base.text import some
-from tester.instructor.intake.identity import owner_of, spellings
-from tester.instructor.intake.students_in_list import identity_in
-from tester.instructor.lists.safe_text import plain
-from tester.instructor.lists.spreadsheet import SheetRow
-from tester.instructor.results.upload import Upload
-from tester.instructor.term.roster import Student
+from tester.instructor.gradebook.upload import Upload
+from tester.instructor.roster.downloads.identity import owner_of, spellings
+from tester.instructor.roster.downloads.students_in_list import identity_in
+from tester.instructor.roster.roster import Student
+from tester.instructor.spreadsheets.safe_text import plain
+from tester.instructor.spreadsheets.spreadsheet import SheetRow
 
 __all__ = ["check_groups_known", "check_one_grade_per_group", "possible_groups"]
 

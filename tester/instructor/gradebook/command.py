@@ -32,27 +32,27 @@ from labrpc.errors import UsageError
 from tester.base.text import some
 from tester.course.commands import names as split
 from tester.course.commands import on_os_error, say, warn
-from tester.course.rules.course_file import NO_COURSE, Course
-from tester.course.runs.scores import Scale
-from tester.instructor.course_defaults import with_course_defaults
-from tester.instructor.git_ignore import ignore_file
-from tester.instructor.intake.students_in_list import staff_warning, students_of
-from tester.instructor.lists.archives import zipped
-from tester.instructor.lists.own_list import CannotFill, OwnList
-from tester.instructor.lists.safe_text import csv_text
-from tester.instructor.lists.spreadsheet import list_bytes
-from tester.instructor.lists.workbook import is_workbook
+from tester.course.grading.scores import Scale
+from tester.course.settings.course_file import NO_COURSE, Course
+from tester.instructor.course_folder.course_defaults import with_course_defaults
+from tester.instructor.course_folder.git_ignore import ignore_file
+from tester.instructor.gradebook.canvas_groups import check_groups_known, check_one_grade_per_group
+from tester.instructor.gradebook.exported_list import Export, column_for_points, table_in
+from tester.instructor.gradebook.feedback import Reports
+from tester.instructor.gradebook.filled_rows import FilledRows
+from tester.instructor.gradebook.upload import Upload
+from tester.instructor.gradebook.written_grades import is_written_file, record_file
 from tester.instructor.platforms import canvas, moodle
-from tester.instructor.results.canvas_groups import check_groups_known, check_one_grade_per_group
 from tester.instructor.results.class_page import REPORT
-from tester.instructor.results.exported_list import Export, column_for_points, table_in
-from tester.instructor.results.feedback import Reports
-from tester.instructor.results.filled_rows import FilledRows
 from tester.instructor.results.results_folder import edited, keep_copy, make_private
 from tester.instructor.results.unrun_work import unrun_causes, unrun_lines
-from tester.instructor.results.upload import Upload
-from tester.instructor.results.written_grades import is_written_file, record_file
-from tester.instructor.term.migrate import open_grading
+from tester.instructor.roster.downloads.students_in_list import staff_warning, students_of
+from tester.instructor.roster.migrate import open_grading
+from tester.instructor.spreadsheets.archives import zipped
+from tester.instructor.spreadsheets.own_list import CannotFill, OwnList
+from tester.instructor.spreadsheets.safe_text import csv_text
+from tester.instructor.spreadsheets.spreadsheet import list_bytes
+from tester.instructor.spreadsheets.workbook import is_workbook
 
 __all__ = ["Filled", "fill", "register"]
 

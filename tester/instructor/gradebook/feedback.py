@@ -18,25 +18,25 @@ from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import replace
 from pathlib import Path
 
-from tester.course.runs.allowances import Allowance
-from tester.course.runs.grades_database import Store
-from tester.course.runs.scores import Grade, PartScore, Scale, SubmissionScore, shown
+from tester.course.grading.allowances import Allowance
+from tester.course.grading.grades_database import Store
+from tester.course.grading.scores import Grade, PartScore, Scale, SubmissionScore, shown
 from tester.course.submission.folders_and_archives import ARCHIVES
 from tester.course.submission.submission_names import readable
-from tester.instructor.intake.download_names import owners_in
-from tester.instructor.intake.identity import owner_of
-from tester.instructor.intake.students_in_list import identity_in, name_in, numbers_in
-from tester.instructor.lists.archives import packed
-from tester.instructor.lists.safe_text import plain
-from tester.instructor.lists.spreadsheet import SheetRow
+from tester.instructor.gradebook.upload import Upload
 from tester.instructor.platforms import moodle
 from tester.instructor.results.class_page import REPORT
 from tester.instructor.results.student_page import refusal_page
-from tester.instructor.results.upload import Upload
 from tester.instructor.results.write_results import report_files
-from tester.instructor.term.facts import Work
-from tester.instructor.term.points import reasons_for
-from tester.instructor.term.roster import Student
+from tester.instructor.roster.downloads.download_names import owners_in
+from tester.instructor.roster.downloads.identity import owner_of
+from tester.instructor.roster.downloads.students_in_list import identity_in, name_in, numbers_in
+from tester.instructor.roster.facts import Work
+from tester.instructor.roster.points import reasons_for
+from tester.instructor.roster.roster import Student
+from tester.instructor.spreadsheets.archives import packed
+from tester.instructor.spreadsheets.safe_text import plain
+from tester.instructor.spreadsheets.spreadsheet import SheetRow
 
 __all__ = ["Reports", "with_summary"]
 

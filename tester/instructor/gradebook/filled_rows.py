@@ -7,18 +7,18 @@ from collections import defaultdict
 from collections.abc import Mapping, Sequence
 from decimal import Decimal
 
-from tester.course.runs.grades_database import Store
-from tester.course.runs.scores import Grade, Scale, SubmissionScore, shown
-from tester.instructor.intake.students_in_list import name_in, numbers_in
-from tester.instructor.lists.number_formats import number_in
-from tester.instructor.lists.safe_text import plain
-from tester.instructor.lists.spreadsheet import SheetRow, Table
+from tester.course.grading.grades_database import Store
+from tester.course.grading.scores import Grade, Scale, SubmissionScore, shown
+from tester.instructor.gradebook.canvas_groups import possible_groups
+from tester.instructor.gradebook.feedback import Reports, with_summary
+from tester.instructor.gradebook.upload import Upload
+from tester.instructor.gradebook.written_grades import Cell, Held, WrittenGrades
 from tester.instructor.platforms import canvas, moodle
-from tester.instructor.results.canvas_groups import possible_groups
-from tester.instructor.results.feedback import Reports, with_summary
-from tester.instructor.results.upload import Upload
-from tester.instructor.results.written_grades import Cell, Held, WrittenGrades
-from tester.instructor.term.roster import Student
+from tester.instructor.roster.downloads.students_in_list import name_in, numbers_in
+from tester.instructor.roster.roster import Student
+from tester.instructor.spreadsheets.number_formats import number_in
+from tester.instructor.spreadsheets.safe_text import plain
+from tester.instructor.spreadsheets.spreadsheet import SheetRow, Table
 
 __all__ = ["FilledRows"]
 

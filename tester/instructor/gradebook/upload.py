@@ -9,29 +9,29 @@ from pathlib import Path
 
 from labrpc.errors import UsageError
 from tester.base.text import some
-from tester.course.rules.course_file import Course, load_course
-from tester.course.rules.course_rules import Rules
-from tester.course.runs.grades_database import Store
-from tester.course.runs.scores import Scale, SubmissionScore
-from tester.instructor.intake.identity import CANVAS, owner_of
-from tester.instructor.intake.students_in_list import NamesFile, identity_in, name_in, read_names
-from tester.instructor.lists.safe_text import plain
-from tester.instructor.lists.spreadsheet import SheetRow
+from tester.course.grading.grades_database import Store
+from tester.course.grading.scores import Scale, SubmissionScore
+from tester.course.settings.course_file import Course, load_course
+from tester.course.settings.course_rules import Rules
 from tester.instructor.results.class_table import grade_cells
 from tester.instructor.results.write_results import write, write_roster
-from tester.instructor.term.changed_tests import outdated_results
-from tester.instructor.term.changes import changes, days_that_stay
-from tester.instructor.term.double_extensions import check_extended_once
-from tester.instructor.term.exceptions_list import apply_exceptions
-from tester.instructor.term.facts import Facts, stored_course
-from tester.instructor.term.matching import Matcher
-from tester.instructor.term.migrate import recall_shown
-from tester.instructor.term.points import Points, derive, missing_students
-from tester.instructor.term.renaming import apply_names
-from tester.instructor.term.roster import Student, Team
-from tester.instructor.term.slip_days import overspent
-from tester.instructor.term.teams import claim_work, default_group, read_teams, set_teams
-from tester.instructor.term.todays_rules import CourseFile, check_course_file, with_todays_rules
+from tester.instructor.roster.changed_tests import outdated_results
+from tester.instructor.roster.changes import changes, days_that_stay
+from tester.instructor.roster.double_extensions import check_extended_once
+from tester.instructor.roster.downloads.identity import CANVAS, owner_of
+from tester.instructor.roster.downloads.students_in_list import NamesFile, identity_in, name_in, read_names
+from tester.instructor.roster.exceptions_list import apply_exceptions
+from tester.instructor.roster.facts import Facts, stored_course
+from tester.instructor.roster.matching import Matcher
+from tester.instructor.roster.migrate import recall_shown
+from tester.instructor.roster.points import Points, derive, missing_students
+from tester.instructor.roster.renaming import apply_names
+from tester.instructor.roster.roster import Student, Team
+from tester.instructor.roster.slip_days import overspent
+from tester.instructor.roster.teams import claim_work, default_group, read_teams, set_teams
+from tester.instructor.roster.todays_rules import CourseFile, check_course_file, with_todays_rules
+from tester.instructor.spreadsheets.safe_text import plain
+from tester.instructor.spreadsheets.spreadsheet import SheetRow
 
 __all__ = ["Upload"]
 

@@ -21,7 +21,7 @@ from decimal import ROUND_HALF_UP, Decimal
 
 import msgspec
 
-from tester.course.runs.grades_database import Store
+from tester.course.grading.grades_database import Store
 from tester.instructor.platforms import canvas
 
 __all__ = ["Cell", "Held", "Written", "WrittenGrades", "is_written_file", "record_file"]

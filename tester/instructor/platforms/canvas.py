@@ -20,8 +20,8 @@ from typing import Any
 
 from tester.base.stored_files import decoded
 from tester.course.submission.submission_names import alike, readable
-from tester.instructor.lists.spreadsheet import SheetRow, Table, list_bytes
 from tester.instructor.platforms.owner import Owner
+from tester.instructor.spreadsheets.spreadsheet import SheetRow, Table, list_bytes
 
 __all__ = [
     "DEDUCTED",

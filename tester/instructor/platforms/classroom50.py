@@ -18,10 +18,10 @@ from pathlib import Path
 
 from labrpc.errors import UsageError
 from tester.course.submission.submission_names import alike
-from tester.instructor.lists.safe_text import plain
-from tester.instructor.lists.spreadsheet import SheetRow
 from tester.instructor.platforms import github
 from tester.instructor.platforms.owner import Owner
+from tester.instructor.spreadsheets.safe_text import plain
+from tester.instructor.spreadsheets.spreadsheet import SheetRow
 
 __all__ = ["ROSTER", "all_new", "ids_in_roster", "names_in_roster", "owners_in", "write_autograder"]
 

@@ -19,11 +19,11 @@ from typing import IO, Any
 import msgspec
 
 from labrpc.errors import UsageError
-from tester.course.rules.days_late import days_between
+from tester.course.settings.days_late import days_between
 from tester.course.submission.folders_and_archives import Refused
 from tester.course.submission.submission_names import readable
-from tester.instructor.lists.spreadsheet import SheetRow
 from tester.instructor.platforms.owner import Owner
+from tester.instructor.spreadsheets.spreadsheet import SheetRow
 
 __all__ = [
     "DEFAULT_BYTES",

@@ -22,10 +22,10 @@ from dataclasses import replace
 from pathlib import Path
 
 from labrpc.errors import UsageError
-from tester.course.rules.days_late import DAY_S
+from tester.course.settings.days_late import DAY_S
 from tester.course.submission.submission_names import alike, readable
-from tester.instructor.lists.spreadsheet import SheetRow, Table, read_table
 from tester.instructor.platforms.owner import Owner
+from tester.instructor.spreadsheets.spreadsheet import SheetRow, Table, read_table
 
 __all__ = [
     "COMMENT",

@@ -11,10 +11,10 @@ from collections.abc import Collection
 from dataclasses import replace
 from pathlib import Path, PurePosixPath
 
-from labrpc.virtual.recorded_inbox import this_python
+from labrpc.analysis.replay.recorded_inbox import this_python
 from tester.base.material import SKELETON
-from tester.course.rules.course_file import NO_COURSE, Course
-from tester.course.rules.course_tests import check_course_tests
+from tester.course.settings.course_file import NO_COURSE, Course
+from tester.course.settings.course_tests import check_course_tests
 from tester.course.update.changes import Release
 from tester.course.update.marker import Marker
 from tester.instructor.release.course_pages import check_comments, course_pages

@@ -19,7 +19,7 @@ from raftlab.labs import is_lab
 from tester.base.course_parts import FILE, course_files
 from tester.base.text import some
 from tester.course.commands import on_os_error
-from tester.course.rules.course_file import Course
+from tester.course.settings.course_file import Course
 from tester.course.update.marker import digest_of, marker_in
 from tester.instructor.release.handout_headers import HANDOUTS, handout_of
 from tester.instructor.release.page_comments import myst_comments, without_comments

@@ -11,7 +11,7 @@ from __future__ import annotations
 import re
 from collections.abc import Sequence
 
-from tester.course.rules.course_file import NO_COURSE, Course
+from tester.course.settings.course_file import NO_COURSE, Course
 from tester.instructor.release.handout_headers import HANDOUTS, list_of_parts
 from tester.instructor.release.release_rules import STUDENT, Manifest
 from tester.instructor.release.schedule import schedule_of

@@ -15,14 +15,14 @@ from rich.console import Console
 
 from labrpc.errors import UsageError
 from tester.course.commands import say
-from tester.course.rules.course_file import Course
-from tester.course.rules.course_rules import rules_of
-from tester.course.rules.days_late import time_after
+from tester.course.settings.course_file import Course
+from tester.course.settings.course_rules import rules_of
+from tester.course.settings.days_late import time_after
 from tester.course.update.changes import GIVEN_RAFT, Release
 from tester.course.update.marker import Marker
 from tester.instructor.release.schedule import short_time
+from tester.instructor.roster.extensions import extended_deadlines
 from tester.instructor.similar.similar_code import skeleton_and_reference
-from tester.instructor.term.extensions import extended_deadlines
 from tester.parts import PARTS, is_raft_part, with_foundations
 
 __all__ = ["announce_raft", "with_raft_if_due"]

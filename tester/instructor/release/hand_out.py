@@ -12,13 +12,13 @@ from tester.base.course_parts import files_of_tests
 from tester.base.material import reference_root
 from tester.base.text import listed
 from tester.course.commands import say, warn
-from tester.course.rules.course_file import Course
-from tester.course.rules.course_tests import check_course_tests
-from tester.course.rules.runs_sentence import runs_sentence
+from tester.course.settings.course_file import Course
+from tester.course.settings.course_tests import check_course_tests
+from tester.course.settings.runs_sentence import runs_sentence
 from tester.course.update.changes import GIVEN_RAFT, Release
 from tester.course.update.marker import Marker
 from tester.engine.graded import secret_tests_in
-from tester.instructor.course_stamp import about_other_lab
+from tester.instructor.course_folder.course_stamp import about_other_lab
 from tester.instructor.release.folder_changes import FolderChanges, changes_in
 from tester.instructor.release.front_files import TUTORIAL
 from tester.instructor.release.given_raft import announce_raft

@@ -9,7 +9,7 @@ from rich.console import Console
 from tester.base.course_parts import FILE as COURSE
 from tester.base.text import some
 from tester.course.commands import say
-from tester.course.rules.course_file import Course
+from tester.course.settings.course_file import Course
 from tester.course.update.changes import Release
 from tester.instructor.release.file_texts import FileTexts
 from tester.instructor.release.folder_changes import FolderChanges

@@ -20,8 +20,8 @@ from collections.abc import Mapping
 from pathlib import Path
 from typing import NamedTuple
 
+from labrpc.base.project import modules_in
 from labrpc.errors import UsageError
-from labrpc.hosts.code.project import modules_in
 from tester.base.course_parts import course_files
 from tester.base.material import LABS
 from tester.base.stored_files import text_of

@@ -18,10 +18,10 @@ from typing import NamedTuple
 from tester.base.course_parts import files_of_tests
 from tester.base.course_table import INSTRUCTOR
 from tester.base.material import is_test_data
-from tester.course.rules.course_file import Course
+from tester.course.settings.course_file import Course
 from tester.engine.graded import secret_tests_in
-from tester.instructor.course_secret import secret_text
-from tester.instructor.course_stamp import without_table
+from tester.instructor.course_folder.course_secret import secret_text
+from tester.instructor.course_folder.course_stamp import without_table
 from tester.instructor.release.course_pages import withheld_files
 from tester.instructor.release.file_texts import FileTexts
 from tester.instructor.release.own_parts import own_secret_lines

@@ -10,8 +10,8 @@ from typing import NamedTuple
 
 from labrpc.errors import UsageError
 from tester.base.text import listed
-from tester.course.rules.course_file import Course
-from tester.course.rules.course_rules import rules_of
+from tester.course.settings.course_file import Course
+from tester.course.settings.course_rules import rules_of
 from tester.course.update.marker import Marker
 from tester.parts import PARTS, TABLE, with_foundations
 

@@ -21,7 +21,7 @@ from tester.base.shell_words import relative
 from tester.base.text import shortened
 from tester.clusters.run import Options
 from tester.course.commands import say, warn
-from tester.course.rules.course_file import Course
+from tester.course.settings.course_file import Course
 from tester.engine import interrupts
 from tester.engine.attempt import Attempt, execute
 from tester.engine.graded import GradedTest, tests_in

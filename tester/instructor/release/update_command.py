@@ -6,12 +6,12 @@ import typer
 from rich.console import Console
 
 from tester.base.material import HARNESS_ROOT
-from tester.course.rules.course_file import Course, load_course
+from tester.course.settings.course_file import Course, load_course
 from tester.course.update import update_tree
 from tester.course.update.student_tree import last_marker
 from tester.course.update.update_tree import Update, UpdateRequest, check_course_stays, newer_lab, update_from_lab
-from tester.instructor.course_defaults import course_here
-from tester.instructor.course_secret import keep_private
+from tester.instructor.course_folder.course_defaults import course_here
+from tester.instructor.course_folder.course_secret import keep_private
 from tester.instructor.release.build_release import checked_release
 from tester.instructor.release.hand_out import announce_dates, check_hand_out
 

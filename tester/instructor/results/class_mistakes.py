@@ -14,11 +14,11 @@ from dataclasses import dataclass
 from typing import NamedTuple
 
 from labrpc.base.verdict import ASSERTION, ERROR, RULES
-from tester.course.runs.jobs_and_outcomes import Outcome
-from tester.course.runs.scores import SubmissionScore, TestScore
+from tester.course.grading.jobs_and_outcomes import Outcome
+from tester.course.grading.scores import SubmissionScore, TestScore
 from tester.engine.risks import earlier_rule
-from tester.instructor.lists.safe_text import plain
 from tester.instructor.results.similar_failures import verdict_of
+from tester.instructor.spreadsheets.safe_text import plain
 from tester.judge.old_verdicts import OLD
 
 __all__ = ["FailedRun", "Mistake", "assignments", "mistakes"]

@@ -11,9 +11,8 @@ from types import MappingProxyType
 from typing import NamedTuple
 
 from tester.base.pages.markup import Markup, join, tag
-from tester.course.runs.scores import SubmissionScore, TestScore, percent, shown
+from tester.course.grading.scores import SubmissionScore, TestScore, percent, shown
 from tester.course.submission.submission import Refusal
-from tester.instructor.lists.safe_text import plain
 from tester.instructor.results.class_mistakes import FailedRun, Mistake, assignments, mistakes
 from tester.instructor.results.class_table import grade_cells
 from tester.instructor.results.handout_requirements import requirements_for
@@ -24,6 +23,7 @@ from tester.instructor.results.student_page import failure_folder
 from tester.instructor.results.svg_charts import bar, histogram
 from tester.instructor.results.unrun_work import unrun_causes
 from tester.instructor.similar.similar_code import Pair
+from tester.instructor.spreadsheets.safe_text import plain
 from tester.parts import PARTS
 
 __all__ = ["REPORT", "class_page"]

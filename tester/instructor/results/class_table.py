@@ -9,11 +9,11 @@ import zipfile
 from collections.abc import Callable, Iterable, Sequence
 from typing import Any
 
-from tester.course.rules.course_rules import TestRule
-from tester.course.runs.scores import SubmissionScore, TestScore, shown
+from tester.course.grading.scores import SubmissionScore, TestScore, shown
+from tester.course.settings.course_rules import TestRule
 from tester.course.submission.submission import Refusal, Submission
-from tester.instructor.lists.safe_text import cell, csv_text, is_formula, plain
 from tester.instructor.results.results_json import submission_json
+from tester.instructor.spreadsheets.safe_text import cell, csv_text, is_formula, plain
 
 __all__ = ["class_csv", "class_json", "class_workbook", "grade_cells"]
 

@@ -14,15 +14,15 @@ from typing import NamedTuple
 from rich.console import Console
 
 from tester.course.commands import say
-from tester.course.runs.scores import PartScore, SubmissionScore, shown
+from tester.course.grading.scores import PartScore, SubmissionScore, shown
 from tester.course.submission.given_files import own_files
 from tester.course.submission.submission import Refusal, Submission
-from tester.instructor.intake.one_for_each_student import Taken
-from tester.instructor.lists.safe_text import plain
 from tester.instructor.results.results_json import days_sentence
 from tester.instructor.results.unrun_work import REMEDY, foreseen_causes
-from tester.instructor.term.facts import Facts
-from tester.instructor.term.points import Points
+from tester.instructor.roster.downloads.one_for_each_student import Taken
+from tester.instructor.roster.facts import Facts
+from tester.instructor.roster.points import Points
+from tester.instructor.spreadsheets.safe_text import plain
 
 __all__ = ["print_submissions"]
 

@@ -5,11 +5,11 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Callable, Hashable, Iterable, Iterator
 
-from tester.course.runs.jobs_and_outcomes import Job, Outcome
-from tester.course.runs.scores import SubmissionScore, TestScore
+from tester.course.grading.jobs_and_outcomes import Job, Outcome
+from tester.course.grading.scores import SubmissionScore, TestScore
 from tester.engine.risks import earlier_rule
 from tester.instructor.results.similar_failures import MOST_KINDS, failing_alike, kinds_of
-from tester.report.failures.second_run import is_worth_repeating
+from tester.report.compose.second_run import is_worth_repeating
 
 __all__ = ["recorded_like", "runs_to_record"]
 

@@ -26,7 +26,7 @@ from typing import Self
 
 from labrpc.errors import HarnessError, UsageError
 from tester.course.commands import on_os_error
-from tester.course.runs.grades_database import FILE as GRADES
+from tester.course.grading.grades_database import FILE as GRADES
 
 __all__ = ["MADE", "ResultsWriter", "edited", "is_edited", "is_ours", "keep_copy", "make_private"]
 

@@ -12,16 +12,16 @@ from decimal import Decimal
 from types import MappingProxyType
 from typing import Any
 
-from tester.course.rules.course_rules import VISIBILITIES
-from tester.course.rules.days_late import shown_days
-from tester.course.runs.artefacts import NO_REPLAY
-from tester.course.runs.jobs_and_outcomes import Job
-from tester.course.runs.lost_points import loss_lines
-from tester.course.runs.scores import HOW_TO_FINISH, SubmissionScore, TestScore, shown
+from tester.course.grading.artefacts import NO_REPLAY
+from tester.course.grading.jobs_and_outcomes import Job
+from tester.course.grading.lost_points import loss_lines
+from tester.course.grading.scores import HOW_TO_FINISH, SubmissionScore, TestScore, shown
+from tester.course.settings.course_rules import VISIBILITIES
+from tester.course.settings.days_late import shown_days
 from tester.course.submission.submission import Refusal
-from tester.instructor.lists.safe_text import plain, plain_lines
 from tester.instructor.results.recorded_runs import recorded_like
 from tester.instructor.results.similar_failures import MOST_KINDS, SimilarFailures, kinds, kinds_of
+from tester.instructor.spreadsheets.safe_text import plain, plain_lines
 
 __all__ = [
     "MOST_QUOTED",

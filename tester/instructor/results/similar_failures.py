@@ -5,11 +5,11 @@ from __future__ import annotations
 from collections.abc import Iterable
 from dataclasses import dataclass, replace
 
-from tester.course.runs.jobs_and_outcomes import Outcome
-from tester.course.runs.scores import TestScore
+from tester.course.grading.jobs_and_outcomes import Outcome
+from tester.course.grading.scores import TestScore
 from tester.engine.risks import risk_of
-from tester.instructor.lists.safe_text import plain
-from tester.report.failures.failure_kinds import alike
+from tester.instructor.spreadsheets.safe_text import plain
+from tester.report.compose.failure_kinds import alike
 
 __all__ = ["MOST_KINDS", "NO_VERDICT", "SimilarFailures", "failing_alike", "kinds", "kinds_of", "verdict_of"]
 

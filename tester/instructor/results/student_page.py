@@ -6,12 +6,11 @@ import functools
 from collections.abc import Callable, Iterator, Mapping, Sequence
 
 from tester.base.pages.markup import Markup, join, tag
-from tester.course.runs.artefacts import NO_REPLAY
-from tester.course.runs.jobs_and_outcomes import Job, Outcome
-from tester.course.runs.lost_points import losses
-from tester.course.runs.scores import PartScore, SubmissionScore, TestScore, shown
+from tester.course.grading.artefacts import NO_REPLAY
+from tester.course.grading.jobs_and_outcomes import Job, Outcome
+from tester.course.grading.lost_points import losses
+from tester.course.grading.scores import PartScore, SubmissionScore, TestScore, shown
 from tester.course.submission.submission import Refusal
-from tester.instructor.lists.safe_text import plain, plain_lines
 from tester.instructor.results.html_elements import Column, anchor, badge, code, link, passes, points, render, table
 from tester.instructor.results.recorded_runs import recorded_like
 from tester.instructor.results.results_json import (
@@ -25,6 +24,7 @@ from tester.instructor.results.results_json import (
 )
 from tester.instructor.results.similar_failures import MOST_KINDS, SimilarFailures, failing_alike, kinds_of, verdict_of
 from tester.instructor.results.svg_charts import bar
+from tester.instructor.spreadsheets.safe_text import plain, plain_lines
 from tester.parts import PARTS
 
 __all__ = ["failure_folder", "refusal_page", "student_page", "verdict_badge"]

@@ -7,11 +7,11 @@ from collections.abc import Sequence
 from rich.table import Table
 from rich.text import Text
 
-from tester.course.rules.course_rules import Rules
-from tester.course.runs.scores import SubmissionScore, shown
-from tester.instructor.lists.safe_text import plain
+from tester.course.grading.scores import SubmissionScore, shown
+from tester.course.settings.course_rules import Rules
 from tester.instructor.results.results_json import signed
 from tester.instructor.results.similar_failures import kinds
+from tester.instructor.spreadsheets.safe_text import plain
 
 __all__ = ["points_table"]
 

@@ -12,14 +12,14 @@ from collections.abc import Collection, Iterable, Iterator, Mapping
 
 from labrpc.base.code_rules import IS_IMPLEMENTED, STARTS
 from labrpc.base.verdict import Verdict
-from labrpc.hosts.code.allowed_modules import OVERLAYS, REFUSED
-from labrpc.hosts.code.outline import outline_of
-from tester.course.runs.scores import PartScore, SubmissionScore
+from labrpc.compiler.outline import outline_of
+from labrpc.machine.allowed_modules import OVERLAYS, REFUSED
+from tester.course.grading.scores import PartScore, SubmissionScore
 from tester.course.submission.folders_and_archives import Refused
 from tester.course.submission.given_files import GIVEN, as_run, given_paths
 from tester.course.submission.imported_modules import module_of
 from tester.course.submission.limited_process import apart
-from tester.instructor.lists.safe_text import plain
+from tester.instructor.spreadsheets.safe_text import plain
 from tester.parts import packages_of
 
 __all__ = ["REMEDY", "foreseen_causes", "unrun_causes", "unrun_lines"]

@@ -23,20 +23,20 @@ from decimal import Decimal
 from pathlib import Path
 
 from labrpc.errors import HarnessError, UsageError
-from tester.course.rules.course_rules import Rules
-from tester.course.runs.grades_database import Store
-from tester.course.runs.jobs_and_outcomes import Job
-from tester.course.runs.scores import SubmissionScore
-from tester.instructor.lists.safe_text import cell
+from tester.course.grading.grades_database import Store
+from tester.course.grading.jobs_and_outcomes import Job
+from tester.course.grading.scores import SubmissionScore
+from tester.course.settings.course_rules import Rules
 from tester.instructor.results.class_page import REPORT, class_page
 from tester.instructor.results.class_table import class_csv, class_json, class_workbook
 from tester.instructor.results.results_folder import ResultsWriter, is_ours
 from tester.instructor.results.results_json import as_bytes, refusal_json, submission_json
 from tester.instructor.results.similar_failures import failing_alike
 from tester.instructor.results.student_page import failure_folder, refusal_page, student_page
+from tester.instructor.roster.facts import Facts
+from tester.instructor.roster.points import Points, derive, missing_students
 from tester.instructor.similar.similar_code import FlaggedPairs, flagged_pairs
-from tester.instructor.term.facts import Facts
-from tester.instructor.term.points import Points, derive, missing_students
+from tester.instructor.spreadsheets.safe_text import cell
 
 __all__ = ["check_place", "report_files", "write", "write_roster"]
 

@@ -8,13 +8,13 @@ from dataclasses import replace
 from labrpc.errors import UsageError
 from tester.course.submission.submission import Refusal
 from tester.course.submission.submission_names import alike
-from tester.instructor.intake.identity import CANVAS, Identity, identity_of
-from tester.instructor.intake.one_for_each_student import Taken, one_of
-from tester.instructor.lists.safe_text import plain
-from tester.instructor.term.facts import SECOND
-from tester.instructor.term.matching import Matcher
-from tester.instructor.term.roster import Roster, Student, Team
-from tester.instructor.term.team_index import TeamIndex
+from tester.instructor.roster.downloads.identity import CANVAS, Identity, identity_of
+from tester.instructor.roster.downloads.one_for_each_student import Taken, one_of
+from tester.instructor.roster.facts import SECOND
+from tester.instructor.roster.matching import Matcher
+from tester.instructor.roster.roster import Roster, Student, Team
+from tester.instructor.roster.team_index import TeamIndex
+from tester.instructor.spreadsheets.safe_text import plain
 
 __all__ = ["by_author"]
 

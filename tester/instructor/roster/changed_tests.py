@@ -7,12 +7,12 @@ from collections.abc import Collection, Iterable, Sequence
 from pathlib import Path
 
 from tester.base.text import some
-from tester.course.runs.grades_database import Store
-from tester.course.runs.scores import SubmissionScore
+from tester.course.grading.grades_database import Store
+from tester.course.grading.scores import SubmissionScore
 from tester.course.update.content_hash import content_hash
 from tester.engine.graded import all_tests
 from tester.engine.run_inputs import data_of_tests
-from tester.instructor.lists.safe_text import plain
+from tester.instructor.spreadsheets.safe_text import plain
 
 __all__ = ["outdated_results", "record_tests"]
 

@@ -9,13 +9,13 @@ from __future__ import annotations
 from collections.abc import Collection
 
 from tester.base.text import some
-from tester.course.rules.course_rules import Rules
-from tester.course.rules.days_late import shown_days
-from tester.course.runs.scores import PartScore, shown
+from tester.course.grading.scores import PartScore, shown
+from tester.course.settings.course_rules import Rules
+from tester.course.settings.days_late import shown_days
 from tester.course.submission.submission import Submission
-from tester.instructor.lists.safe_text import plain
-from tester.instructor.term.facts import Facts, Shown
-from tester.instructor.term.points import Points
+from tester.instructor.roster.facts import Facts, Shown
+from tester.instructor.roster.points import Points
+from tester.instructor.spreadsheets.safe_text import plain
 
 __all__ = ["changes", "days_that_stay"]
 

@@ -6,7 +6,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from pathlib import Path
 
-from tester.course.rules.course_file import NO_COURSE, Course
+from tester.course.settings.course_file import NO_COURSE, Course
 
 __all__ = ["ClassInput"]
 

@@ -5,12 +5,12 @@ from __future__ import annotations
 from pathlib import Path
 
 from labrpc.errors import UsageError
-from tester.course.rules.course_rules import Rules
-from tester.course.runs.allowances import Allowance
+from tester.course.grading.allowances import Allowance
+from tester.course.settings.course_rules import Rules
 from tester.course.submission.submission import Submission
-from tester.instructor.lists.safe_text import plain
-from tester.instructor.term.exceptions_list import exceptions_beside
-from tester.instructor.term.facts import Facts
+from tester.instructor.roster.exceptions_list import exceptions_beside
+from tester.instructor.roster.facts import Facts
+from tester.instructor.spreadsheets.safe_text import plain
 
 __all__ = ["check_extended_once"]
 

@@ -16,16 +16,16 @@ from decimal import Decimal
 from pathlib import Path
 
 from labrpc.errors import UsageError
-from tester.course.rules.course_rules import Rules
-from tester.course.runs.allowances import Allowance
-from tester.course.runs.scores import shown
-from tester.instructor.intake.late_list import EXTENSION, extension_in
-from tester.instructor.intake.students_in_list import TEAM, WHO, name_in
-from tester.instructor.lists.safe_text import plain
-from tester.instructor.lists.spreadsheet import SheetRow, Table, read_table
-from tester.instructor.term.facts import Exceptions, Facts
-from tester.instructor.term.matching import near
-from tester.instructor.term.names_in_part import NamesInPart
+from tester.course.grading.allowances import Allowance
+from tester.course.grading.scores import shown
+from tester.course.settings.course_rules import Rules
+from tester.instructor.roster.downloads.late_list import EXTENSION, extension_in
+from tester.instructor.roster.downloads.students_in_list import TEAM, WHO, name_in
+from tester.instructor.roster.facts import Exceptions, Facts
+from tester.instructor.roster.matching import near
+from tester.instructor.roster.names_in_part import NamesInPart
+from tester.instructor.spreadsheets.safe_text import plain
+from tester.instructor.spreadsheets.spreadsheet import SheetRow, Table, read_table
 from tester.parts import PARTS
 
 __all__ = ["apply_exceptions", "exceptions_beside", "extensions_in", "read_exceptions"]

@@ -4,17 +4,17 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from tester.course.rules.arrival import Arrival
-from tester.course.rules.course_file import Course
-from tester.course.rules.course_rules import Rules
-from tester.course.rules.days_late import time_after
-from tester.course.runs.allowances import Allowance
-from tester.course.runs.grades_database import FILE
-from tester.instructor.course_defaults import saved_list
-from tester.instructor.intake.late_list import read_late_list
-from tester.instructor.term.exceptions_list import exceptions_beside, extensions_in
-from tester.instructor.term.facts import Facts
-from tester.instructor.term.migrate import open_store
+from tester.course.grading.allowances import Allowance
+from tester.course.grading.grades_database import FILE
+from tester.course.settings.arrival import Arrival
+from tester.course.settings.course_file import Course
+from tester.course.settings.course_rules import Rules
+from tester.course.settings.days_late import time_after
+from tester.instructor.course_folder.course_defaults import saved_list
+from tester.instructor.roster.downloads.late_list import read_late_list
+from tester.instructor.roster.exceptions_list import exceptions_beside, extensions_in
+from tester.instructor.roster.facts import Facts
+from tester.instructor.roster.migrate import open_store
 
 __all__ = ["extended_deadlines"]
 

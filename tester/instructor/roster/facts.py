@@ -11,14 +11,14 @@ import msgspec
 
 from labrpc.errors import UsageError
 from tester.base.garbage_collection import collection_paused
-from tester.course.rules.course_rules import Rules
-from tester.course.runs.allowances import Allowance
-from tester.course.runs.grades_database import Store
-from tester.course.runs.scores import Scale
+from tester.course.grading.allowances import Allowance
+from tester.course.grading.grades_database import Store
+from tester.course.grading.scores import Scale
+from tester.course.settings.course_rules import Rules
 from tester.course.submission.submission import Refusal, Submission
-from tester.instructor.intake.identity import Identity
-from tester.instructor.lists.safe_text import plain
-from tester.instructor.term.roster import Roster, Student
+from tester.instructor.roster.downloads.identity import Identity
+from tester.instructor.roster.roster import Roster, Student
+from tester.instructor.spreadsheets.safe_text import plain
 
 __all__ = ["SECOND", "Exceptions", "Facts", "Shown", "Work", "stored_course"]
 

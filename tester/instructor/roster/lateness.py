@@ -11,13 +11,13 @@ from typing import NamedTuple
 
 from labrpc.errors import UsageError
 from tester.base.text import some
-from tester.course.rules.arrival import Arrival
-from tester.course.rules.course_rules import Rules
-from tester.course.rules.days_late import depends_on_zone
+from tester.course.settings.arrival import Arrival
+from tester.course.settings.course_rules import Rules
+from tester.course.settings.days_late import depends_on_zone
 from tester.course.submission.submission import Refusal, Submission
-from tester.instructor.intake.late_list import due_of
-from tester.instructor.intake.one_for_each_student import Taken
-from tester.instructor.lists.safe_text import plain
+from tester.instructor.roster.downloads.late_list import due_of
+from tester.instructor.roster.downloads.one_for_each_student import Taken
+from tester.instructor.spreadsheets.safe_text import plain
 
 __all__ = [
     "ON_TIME",

@@ -13,19 +13,17 @@ from pathlib import Path
 
 from labrpc.errors import UsageError
 from tester.base.text import some
-from tester.course.rules.arrival import Arrival
-from tester.course.rules.course_rules import Rules
-from tester.course.rules.days_late import shown_days
+from tester.course.settings.arrival import Arrival
+from tester.course.settings.course_rules import Rules
+from tester.course.settings.days_late import shown_days
 from tester.course.submission.submission import Submission
-from tester.instructor.intake.identity import owner_of, team_spelling
-from tester.instructor.intake.late_list import LateList, has_no_submission, remarks
-from tester.instructor.intake.one_for_each_student import Taken
-from tester.instructor.intake.students_in_list import TEAM, identity_in, name_in, numbers_in
-from tester.instructor.lists.safe_text import plain
-from tester.instructor.lists.spreadsheet import SheetRow
 from tester.instructor.platforms import moodle
-from tester.instructor.term.facts import Facts, Work
-from tester.instructor.term.lateness import (
+from tester.instructor.roster.downloads.identity import owner_of, team_spelling
+from tester.instructor.roster.downloads.late_list import LateList, has_no_submission, remarks
+from tester.instructor.roster.downloads.one_for_each_student import Taken
+from tester.instructor.roster.downloads.students_in_list import TEAM, identity_in, name_in, numbers_in
+from tester.instructor.roster.facts import Facts, Work
+from tester.instructor.roster.lateness import (
     ON_TIME,
     HandInTime,
     Times,
@@ -34,8 +32,10 @@ from tester.instructor.term.lateness import (
     future_due_date,
     is_reopened,
 )
-from tester.instructor.term.matching import Matcher, near
-from tester.instructor.term.roster import Team
+from tester.instructor.roster.matching import Matcher, near
+from tester.instructor.roster.roster import Team
+from tester.instructor.spreadsheets.safe_text import plain
+from tester.instructor.spreadsheets.spreadsheet import SheetRow
 
 __all__ = ["by_file"]
 

@@ -21,11 +21,20 @@ from dataclasses import replace
 
 from labrpc.errors import UsageError
 from tester.course.submission.submission_names import alike, readable
-from tester.instructor.intake.identity import CANVAS, STEPS, Id, Identity, Spelling, owner_of, spellings, team_spelling
-from tester.instructor.lists.safe_text import plain
 from tester.instructor.platforms import github
-from tester.instructor.term.facts import Facts
-from tester.instructor.term.roster import Student
+from tester.instructor.roster.downloads.identity import (
+    CANVAS,
+    STEPS,
+    Id,
+    Identity,
+    Spelling,
+    owner_of,
+    spellings,
+    team_spelling,
+)
+from tester.instructor.roster.facts import Facts
+from tester.instructor.roster.roster import Student
+from tester.instructor.spreadsheets.safe_text import plain
 
 __all__ = ["Matcher", "near"]
 

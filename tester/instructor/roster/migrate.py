@@ -18,19 +18,19 @@ from decimal import Decimal
 from pathlib import Path
 
 from labrpc.errors import UsageError
-from tester.course.rules.arrival import Arrival
-from tester.course.rules.course_rules import Rules
-from tester.course.runs.grades_database import FILE, Store
-from tester.course.runs.scores import shown
+from tester.course.grading.grades_database import FILE, Store
+from tester.course.grading.scores import shown
+from tester.course.settings.arrival import Arrival
+from tester.course.settings.course_rules import Rules
 from tester.course.submission.submission import Submission
-from tester.instructor.intake.identity import identity_of, owner_of
-from tester.instructor.intake.one_for_each_student import Taken
-from tester.instructor.lists.safe_text import plain
 from tester.instructor.platforms.owner import Owner
-from tester.instructor.term.changes import changes
-from tester.instructor.term.facts import SECOND, Facts, stored_course
-from tester.instructor.term.points import derive
-from tester.instructor.term.roster import Student, Team
+from tester.instructor.roster.changes import changes
+from tester.instructor.roster.downloads.identity import identity_of, owner_of
+from tester.instructor.roster.downloads.one_for_each_student import Taken
+from tester.instructor.roster.facts import SECOND, Facts, stored_course
+from tester.instructor.roster.points import derive
+from tester.instructor.roster.roster import Student, Team
+from tester.instructor.spreadsheets.safe_text import plain
 
 __all__ = ["open_grading", "open_store", "recall_shown"]
 

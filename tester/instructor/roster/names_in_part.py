@@ -6,13 +6,13 @@ import re
 from collections import defaultdict
 
 from tester.course.submission.submission_names import alike
-from tester.instructor.intake.identity import Identity, owner_of, team_spelling
-from tester.instructor.intake.students_in_list import identity_in, name_in
-from tester.instructor.lists.spreadsheet import SheetRow
-from tester.instructor.term.facts import Facts
-from tester.instructor.term.matching import Matcher
-from tester.instructor.term.old_teams import names_of_copies
-from tester.instructor.term.roster import Roster, Team
+from tester.instructor.roster.downloads.identity import Identity, owner_of, team_spelling
+from tester.instructor.roster.downloads.students_in_list import identity_in, name_in
+from tester.instructor.roster.facts import Facts
+from tester.instructor.roster.matching import Matcher
+from tester.instructor.roster.old_teams import names_of_copies
+from tester.instructor.roster.roster import Roster, Team
+from tester.instructor.spreadsheets.spreadsheet import SheetRow
 
 __all__ = ["NamesInPart"]
 

@@ -13,10 +13,10 @@ import re
 from collections.abc import Iterable
 
 from tester.course.submission.submission_names import alike
-from tester.instructor.intake.identity import Identity, owner_of, spellings
-from tester.instructor.term.facts import Facts
-from tester.instructor.term.roster import Team
-from tester.instructor.term.team_index import TeamNames
+from tester.instructor.roster.downloads.identity import Identity, owner_of, spellings
+from tester.instructor.roster.facts import Facts
+from tester.instructor.roster.roster import Team
+from tester.instructor.roster.team_index import TeamNames
 
 __all__ = ["name_old_teams", "names_of_copies"]
 

@@ -8,12 +8,12 @@ from dataclasses import dataclass, field, replace
 from msgspec import structs
 
 from tester.base.garbage_collection import collection_paused
-from tester.course.rules.course_rules import Rules
-from tester.course.runs.allowances import Allowance, with_slip_days
-from tester.course.runs.jobs_and_outcomes import Outcome
-from tester.course.runs.scores import PartScore, SubmissionScore, score, score_submission
+from tester.course.grading.allowances import Allowance, with_slip_days
+from tester.course.grading.jobs_and_outcomes import Outcome
+from tester.course.grading.scores import PartScore, SubmissionScore, score, score_submission
+from tester.course.settings.course_rules import Rules
 from tester.course.submission.submission import Refusal, Submission
-from tester.instructor.term.facts import Facts, Work
+from tester.instructor.roster.facts import Facts, Work
 
 __all__ = ["Outcomes", "Points", "derive", "missing_students", "reasons_for", "without_work"]
 

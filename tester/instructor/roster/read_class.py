@@ -12,20 +12,26 @@ from rich.console import Console
 from labrpc.errors import UsageError
 from tester.base.text import some
 from tester.course.commands import warn
-from tester.course.rules.course_rules import Rules
-from tester.course.rules.days_late import time_after
-from tester.course.runs.allowances import Allowance
-from tester.course.runs.scores import score
+from tester.course.grading.allowances import Allowance
+from tester.course.grading.scores import score
+from tester.course.settings.course_rules import Rules
+from tester.course.settings.days_late import time_after
 from tester.course.submission.given_files import own_files
 from tester.course.submission.newer_python import why_too_new
 from tester.course.submission.read_submission import digest_of
 from tester.course.submission.submission import Refusal, Submission
 from tester.course.submission.submission_names import readable
-from tester.instructor.intake.identity import Identity, Spelling, identity_of, owner_of, spellings
-from tester.instructor.intake.late_list import LateList, due_of, read_late_list
-from tester.instructor.intake.one_for_each_student import Taken
-from tester.instructor.intake.read_download import doubtful, passed_over, take_all
-from tester.instructor.intake.students_in_list import (
+from tester.instructor.platforms import moodle
+from tester.instructor.platforms.classroom50 import all_new
+from tester.instructor.roster import lateness
+from tester.instructor.roster.authors import by_author
+from tester.instructor.roster.class_input import ClassInput
+from tester.instructor.roster.double_extensions import check_extended_once
+from tester.instructor.roster.downloads.identity import Identity, Spelling, identity_of, owner_of, spellings
+from tester.instructor.roster.downloads.late_list import LateList, due_of, read_late_list
+from tester.instructor.roster.downloads.one_for_each_student import Taken
+from tester.instructor.roster.downloads.read_download import doubtful, passed_over, take_all
+from tester.instructor.roster.downloads.students_in_list import (
     WHO,
     NamesFile,
     identity_in,
@@ -34,24 +40,18 @@ from tester.instructor.intake.students_in_list import (
     staff_warning,
     students_of,
 )
-from tester.instructor.lists.safe_text import plain
-from tester.instructor.lists.spreadsheet import SheetRow, read_table
-from tester.instructor.platforms import moodle
-from tester.instructor.platforms.classroom50 import all_new
-from tester.instructor.term import lateness
-from tester.instructor.term.authors import by_author
-from tester.instructor.term.class_input import ClassInput
-from tester.instructor.term.double_extensions import check_extended_once
-from tester.instructor.term.exceptions_list import apply_exceptions
-from tester.instructor.term.facts import Facts
-from tester.instructor.term.listed_lateness import by_file
-from tester.instructor.term.matching import Matcher
-from tester.instructor.term.points import Outcomes
-from tester.instructor.term.record_work import keep_over_drafts, record_work
-from tester.instructor.term.renaming import apply_names
-from tester.instructor.term.repairs import Repairs
-from tester.instructor.term.roster import Team
-from tester.instructor.term.teams import claim_work, default_group, read_teams, set_teams
+from tester.instructor.roster.exceptions_list import apply_exceptions
+from tester.instructor.roster.facts import Facts
+from tester.instructor.roster.listed_lateness import by_file
+from tester.instructor.roster.matching import Matcher
+from tester.instructor.roster.points import Outcomes
+from tester.instructor.roster.record_work import keep_over_drafts, record_work
+from tester.instructor.roster.renaming import apply_names
+from tester.instructor.roster.repairs import Repairs
+from tester.instructor.roster.roster import Team
+from tester.instructor.roster.teams import claim_work, default_group, read_teams, set_teams
+from tester.instructor.spreadsheets.safe_text import plain
+from tester.instructor.spreadsheets.spreadsheet import SheetRow, read_table
 
 __all__ = ["ClassInput", "read_class", "record_download"]
 

@@ -9,18 +9,18 @@ from msgspec import structs
 
 from labrpc.errors import UsageError
 from tester.base.text import some
-from tester.course.rules.course_rules import Rules
-from tester.course.rules.days_late import shown_days
+from tester.course.settings.course_rules import Rules
+from tester.course.settings.days_late import shown_days
 from tester.course.submission.read_submission import differing_files
 from tester.course.submission.submission import Refusal, Submission
-from tester.instructor.intake.one_for_each_student import Taken
-from tester.instructor.lists.safe_text import plain
 from tester.instructor.platforms import canvas
-from tester.instructor.term.class_input import ClassInput
-from tester.instructor.term.facts import SECOND, Facts, Work
-from tester.instructor.term.lateness import ON_TIME, HandInTime, Times, is_reopened
-from tester.instructor.term.repairs import Repairs
-from tester.instructor.term.roster import Roster
+from tester.instructor.roster.class_input import ClassInput
+from tester.instructor.roster.downloads.one_for_each_student import Taken
+from tester.instructor.roster.facts import SECOND, Facts, Work
+from tester.instructor.roster.lateness import ON_TIME, HandInTime, Times, is_reopened
+from tester.instructor.roster.repairs import Repairs
+from tester.instructor.roster.roster import Roster
+from tester.instructor.spreadsheets.safe_text import plain
 
 __all__ = ["keep_over_drafts", "record_work"]
 

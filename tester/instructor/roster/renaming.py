@@ -16,11 +16,11 @@ from collections.abc import Collection, Mapping
 from labrpc.errors import UsageError
 from tester.course.submission.folders_and_archives import plain_name
 from tester.course.submission.submission_names import alike
-from tester.instructor.intake.identity import owner_of
-from tester.instructor.lists.safe_text import plain
-from tester.instructor.term.facts import Facts, Work
-from tester.instructor.term.matching import Matcher
-from tester.instructor.term.roster import Student
+from tester.instructor.roster.downloads.identity import owner_of
+from tester.instructor.roster.facts import Facts, Work
+from tester.instructor.roster.matching import Matcher
+from tester.instructor.roster.roster import Student
+from tester.instructor.spreadsheets.safe_text import plain
 
 __all__ = ["apply_names"]
 

@@ -16,10 +16,10 @@ from dataclasses import replace
 from tester.course.submission.given_files import own_files
 from tester.course.submission.read_submission import digest_of
 from tester.course.submission.submission import Refusal, Submission
-from tester.instructor.intake.identity import owner_of
-from tester.instructor.intake.one_for_each_student import Taken
-from tester.instructor.lists.safe_text import plain
-from tester.instructor.term.facts import Facts, Work
+from tester.instructor.roster.downloads.identity import owner_of
+from tester.instructor.roster.downloads.one_for_each_student import Taken
+from tester.instructor.roster.facts import Facts, Work
+from tester.instructor.spreadsheets.safe_text import plain
 
 __all__ = ["Repairs"]
 

@@ -8,7 +8,7 @@ from collections.abc import Callable, Iterable
 from msgspec import Struct
 
 from tester.course.submission.submission_names import readable, safe_name
-from tester.instructor.intake.identity import Id, Identity, owner_of, team_spelling
+from tester.instructor.roster.downloads.identity import Id, Identity, owner_of, team_spelling
 
 __all__ = ["Roster", "Student", "Team"]
 

@@ -9,12 +9,12 @@ from __future__ import annotations
 import math
 from collections.abc import Iterator
 
-from tester.course.rules.course_rules import Rules
-from tester.instructor.intake.identity import owner_of
+from tester.course.settings.course_rules import Rules
 from tester.instructor.platforms import moodle
-from tester.instructor.term.facts import Facts
-from tester.instructor.term.points import Points
-from tester.instructor.term.roster import Student
+from tester.instructor.roster.downloads.identity import owner_of
+from tester.instructor.roster.facts import Facts
+from tester.instructor.roster.points import Points
+from tester.instructor.roster.roster import Student
 
 __all__ = ["overspent"]
 

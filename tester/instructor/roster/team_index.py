@@ -7,10 +7,10 @@ from collections.abc import Collection, Iterable
 
 from labrpc.errors import UsageError
 from tester.course.submission.submission_names import alike
-from tester.instructor.intake.identity import owner_of, team_spelling
-from tester.instructor.lists.safe_text import plain
 from tester.instructor.platforms import moodle
-from tester.instructor.term.roster import Roster, Student, Team
+from tester.instructor.roster.downloads.identity import owner_of, team_spelling
+from tester.instructor.roster.roster import Roster, Student, Team
+from tester.instructor.spreadsheets.safe_text import plain
 
 __all__ = ["TeamIndex", "TeamNames"]
 

@@ -14,16 +14,16 @@ from typing import NamedTuple
 from labrpc.errors import UsageError
 from tester.base.text import some
 from tester.course.submission.submission_names import alike
-from tester.instructor.intake.identity import Identity, owner_of
-from tester.instructor.intake.students_in_list import EXPORTED, TEAM, WHO, identity_in, name_in
-from tester.instructor.lists.safe_text import plain
-from tester.instructor.lists.spreadsheet import SheetRow, read_table
 from tester.instructor.platforms import moodle
-from tester.instructor.term.facts import Facts
-from tester.instructor.term.matching import Matcher
-from tester.instructor.term.old_teams import name_old_teams
-from tester.instructor.term.roster import Student, Team
-from tester.instructor.term.team_index import TeamIndex, TeamNames
+from tester.instructor.roster.downloads.identity import Identity, owner_of
+from tester.instructor.roster.downloads.students_in_list import EXPORTED, TEAM, WHO, identity_in, name_in
+from tester.instructor.roster.facts import Facts
+from tester.instructor.roster.matching import Matcher
+from tester.instructor.roster.old_teams import name_old_teams
+from tester.instructor.roster.roster import Student, Team
+from tester.instructor.roster.team_index import TeamIndex, TeamNames
+from tester.instructor.spreadsheets.safe_text import plain
+from tester.instructor.spreadsheets.spreadsheet import SheetRow, read_table
 
 __all__ = ["claim_work", "default_group", "read_teams", "set_teams"]
 

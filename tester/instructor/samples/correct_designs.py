@@ -15,7 +15,7 @@ from msgspec import field
 
 from labrpc.errors import UsageError
 from tester.base.stored_files import load
-from tester.instructor.planted_changes import CORRECT, ChangedSolution, Planted, Replacement
+from tester.instructor.samples.planted_changes import CORRECT, ChangedSolution, Planted, Replacement
 from tester.parts import ELECTIVE, PARTS, packages_of
 
 __all__ = ["REFERENCE", "Variant", "load_all"]

@@ -12,16 +12,16 @@ import typer
 from rich.console import Console
 from rich.text import Text
 
+from labrpc.compiler.disk_cache import cache_folder
 from labrpc.errors import HarnessError, UsageError
-from labrpc.hosts.code.disk_cache import cache_folder
 from tester.base.material import LABS, material_root
 from tester.base.shell_words import command_line, readable
 from tester.clusters.run import reference_root
 from tester.course.commands import say
 from tester.engine.pytest_command import run_pytest
 from tester.engine.worker_count import worker_count
-from tester.instructor import mutants
-from tester.instructor.mutants import Mutant
+from tester.instructor.samples import mutants
+from tester.instructor.samples.mutants import Mutant
 
 __all__ = ["register"]
 

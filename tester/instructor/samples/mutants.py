@@ -15,7 +15,7 @@ from pathlib import Path
 from labrpc.errors import UsageError
 from tester.base import stored_files
 from tester.clusters.run import reference_root
-from tester.instructor.planted_changes import ChangedSolution, Planted, Replacement
+from tester.instructor.samples.planted_changes import ChangedSolution, Planted, Replacement
 from tester.parts import PARTS
 
 __all__ = ["FOLDER", "Mutant", "checkout", "find", "load", "load_all"]

@@ -13,10 +13,10 @@ from tester.base.material import LABS, material_root
 from tester.base.shell_words import quoted, relative
 from tester.clusters.run import reference_root
 from tester.course.commands import on_os_error, say
-from tester.course.rules.course_file import NO_COURSE
-from tester.instructor import correct_designs, mutants
-from tester.instructor.course_secret import keep_private
-from tester.instructor.planted_changes import CORRECT
+from tester.course.settings.course_file import NO_COURSE
+from tester.instructor.course_folder.course_secret import keep_private
+from tester.instructor.samples import correct_designs, mutants
+from tester.instructor.samples.planted_changes import CORRECT
 from tester.parts import PACKAGES
 
 __all__ = ["register"]

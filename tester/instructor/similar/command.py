@@ -9,11 +9,11 @@ import typer
 from rich.console import Console
 
 from tester.course.commands import names, say, warn
-from tester.course.rules.course_file import NO_COURSE, Course
-from tester.instructor.course_defaults import with_course_defaults
+from tester.course.settings.course_file import NO_COURSE, Course
+from tester.instructor.course_folder.course_defaults import with_course_defaults
+from tester.instructor.roster.migrate import open_grading
 from tester.instructor.similar import similar_export
 from tester.instructor.similar.similar_code import LEAST, comparisons, pairs_in
-from tester.instructor.term.migrate import open_grading
 
 __all__ = ["register"]
 

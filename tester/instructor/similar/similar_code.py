@@ -13,22 +13,22 @@ from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass, replace
 from pathlib import Path
 
+from labrpc.base.project import modules_in
 from labrpc.errors import UsageError
-from labrpc.hosts.code.project import modules_in
 from tester.base.shell_words import command_line
 from tester.clusters.options import reference_root
 from tester.course.commands import on_os_error
-from tester.course.runs.grades_database import Store
+from tester.course.grading.grades_database import Store
 from tester.course.submission.imported_modules import imported_modules, module_of
 from tester.course.submission.skeleton import skeleton
 from tester.course.submission.submission import Refusal, Submission
 from tester.course.submission.submission_names import safe_name
-from tester.instructor.intake.students_in_list import identity_in
-from tester.instructor.lists.safe_text import plain
+from tester.instructor.roster.downloads.students_in_list import identity_in
+from tester.instructor.roster.facts import Facts, stored_course
+from tester.instructor.roster.matching import Matcher
+from tester.instructor.roster.teams import read_teams, set_teams
 from tester.instructor.similar.fingerprints import Function, Index, functions_in
-from tester.instructor.term.facts import Facts, stored_course
-from tester.instructor.term.matching import Matcher
-from tester.instructor.term.teams import read_teams, set_teams
+from tester.instructor.spreadsheets.safe_text import plain
 from tester.parts import LAB_PACKAGES, PACKAGES, course_folder, is_raft_part, packages_of
 
 __all__ = [

@@ -19,9 +19,9 @@ from pathlib import Path
 from labrpc.errors import UsageError
 from tester.base.shell_words import command_line, quoted
 from tester.course.commands import on_os_error
-from tester.instructor.lists.archives import zipped
-from tester.instructor.lists.safe_text import cell
 from tester.instructor.similar.similar_code import Comparison
+from tester.instructor.spreadsheets.archives import zipped
+from tester.instructor.spreadsheets.safe_text import cell
 
 __all__ = ["export"]
 

@@ -14,7 +14,7 @@ from openpyxl.formula.tokenizer import Token, Tokenizer, TokenizerError
 from openpyxl.formula.translate import Translator, TranslatorError
 from openpyxl.utils import range_boundaries
 
-from tester.instructor.lists.sheet_xml import Place, SheetXml
+from tester.instructor.spreadsheets.sheet_xml import Place, SheetXml
 
 __all__ = ["Area", "area_of", "dependent_formulas"]
 

@@ -6,7 +6,7 @@ import re
 from collections.abc import Iterator, Mapping
 
 from tester.base.stored_files import MARK, encoding_of
-from tester.instructor.lists.spreadsheet import SEPARATOR_LINE, Table
+from tester.instructor.spreadsheets.spreadsheet import SEPARATOR_LINE, Table
 
 __all__ = ["edited_csv"]
 

@@ -18,9 +18,9 @@ from typing import Any
 
 import openpyxl
 
-from tester.instructor.lists.dependent_formulas import area_of, dependent_formulas
-from tester.instructor.lists.sheet_xml import Place, SheetXml
-from tester.instructor.lists.workbook import sheets_in_order
+from tester.instructor.spreadsheets.dependent_formulas import area_of, dependent_formulas
+from tester.instructor.spreadsheets.sheet_xml import Place, SheetXml
+from tester.instructor.spreadsheets.workbook import sheets_in_order
 
 __all__ = ["edited_workbook"]
 

@@ -10,11 +10,11 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from labrpc.errors import UsageError
-from tester.instructor.lists.edit_csv import edited_csv
-from tester.instructor.lists.number_formats import number_in
-from tester.instructor.lists.safe_text import plain
-from tester.instructor.lists.spreadsheet import SheetRow, Table
-from tester.instructor.lists.workbook import NOT_CALCULATED, is_workbook
+from tester.instructor.spreadsheets.edit_csv import edited_csv
+from tester.instructor.spreadsheets.number_formats import number_in
+from tester.instructor.spreadsheets.safe_text import plain
+from tester.instructor.spreadsheets.spreadsheet import SheetRow, Table
+from tester.instructor.spreadsheets.workbook import NOT_CALCULATED, is_workbook
 
 __all__ = ["CannotFill", "OwnList"]
 
@@ -69,7 +69,7 @@ class OwnList:
     def _edited(self, changes: Mapping[int, str]) -> bytes:
         if not self.is_workbook:
             return edited_csv(self.data, self.table, self.at, changes)
-        from tester.instructor.lists.edit_workbook import edited_workbook  # only workbooks need openpyxl
+        from tester.instructor.spreadsheets.edit_workbook import edited_workbook  # only workbooks need openpyxl
 
         return edited_workbook(self.data, self.table.numbers[self.at], changes)
 

@@ -22,9 +22,9 @@ from labrpc.errors import UsageError
 from tester.base.stored_files import bytes_of, text_of
 from tester.course.commands import on_os_error
 from tester.course.submission.submission_names import alike
-from tester.instructor.lists.list_limits import MOST_MIB, check_size
-from tester.instructor.lists.safe_text import plain, unescaped
-from tester.instructor.lists.workbook import NOT_CALCULATED, is_workbook, read_workbook
+from tester.instructor.spreadsheets.list_limits import MOST_MIB, check_size
+from tester.instructor.spreadsheets.safe_text import plain, unescaped
+from tester.instructor.spreadsheets.workbook import NOT_CALCULATED, is_workbook, read_workbook
 
 __all__ = ["SEPARATOR_LINE", "SheetRow", "Table", "list_bytes", "parse_table", "read_table"]
 

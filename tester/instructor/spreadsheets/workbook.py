@@ -20,8 +20,8 @@ from pathlib import Path
 from typing import Any
 
 from labrpc.errors import UsageError
-from tester.instructor.lists.list_limits import MOST_UNPACKED_MIB, check_size
-from tester.instructor.lists.number_formats import formatted
+from tester.instructor.spreadsheets.list_limits import MOST_UNPACKED_MIB, check_size
+from tester.instructor.spreadsheets.number_formats import formatted
 
 __all__ = ["NOT_CALCULATED", "Sheet", "is_workbook", "read_workbook", "sheets_in_order"]
 

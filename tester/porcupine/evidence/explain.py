@@ -6,10 +6,10 @@ from collections.abc import Callable, Sequence
 from itertools import pairwise
 from typing import Any
 
-from tester.porcupine.linearization_info import LinearizationInfo
+from tester.porcupine.evidence.linearization_info import LinearizationInfo
+from tester.porcupine.evidence.stuck_order import StuckOrder
 from tester.porcupine.model import Decision, Finding, Operation, Time
 from tester.porcupine.model_steps import Stepper
-from tester.porcupine.stuck_order import StuckOrder
 
 __all__ = [
     "explain_stuck",

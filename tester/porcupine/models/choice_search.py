@@ -14,8 +14,8 @@ from collections import OrderedDict, defaultdict
 from collections.abc import Collection, Iterable, Sequence
 from typing import NamedTuple
 
+from tester.porcupine.models.timed_graph import KNOWN, TimedGraph
 from tester.porcupine.time_limit import check_time
-from tester.porcupine.timed_graph import KNOWN, TimedGraph
 
 __all__ = ["ChoiceSearch"]
 

@@ -27,7 +27,7 @@ from dataclasses import dataclass, replace
 from math import inf, nextafter
 from typing import Any, TypeAlias
 
-from tester.porcupine.explain import where
+from tester.porcupine.evidence.explain import where
 from tester.porcupine.model import Decision, Finding, Operation
 from tester.porcupine.operation_timeline import end_of
 

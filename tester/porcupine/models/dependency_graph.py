@@ -19,7 +19,7 @@ from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 
 from tester.porcupine.model import Operation, Time
-from tester.porcupine.transaction_effects import claim_of
+from tester.porcupine.models.transaction_effects import claim_of
 
 __all__ = ["Anomaly", "DependencyGraph", "Version"]
 

@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from tester.porcupine.keyed_requests import request_model
 from tester.porcupine.model import Model, Traits
+from tester.porcupine.models.keyed_requests import request_model
 
 __all__ = ["mutex_model"]
 

@@ -17,9 +17,9 @@ from itertools import zip_longest
 from math import inf
 from typing import Any, NamedTuple
 
-from tester.porcupine.explain import refutation
-from tester.porcupine.keyed_requests import Reply, Request, describe_request, request_model, short
+from tester.porcupine.evidence.explain import refutation
 from tester.porcupine.model import Decision, Finding, Model, Operation, Traits
+from tester.porcupine.models.keyed_requests import Reply, Request, describe_request, request_model, short
 
 __all__ = ["queue_model"]
 

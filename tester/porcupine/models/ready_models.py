@@ -13,11 +13,11 @@ from collections.abc import Hashable, Sequence
 from dataclasses import dataclass
 from typing import Any
 
-from tester.porcupine.decide_register import decide_register
-from tester.porcupine.decide_versioned import decide_versioned
-from tester.porcupine.keyed_requests import misfit, partition_by_key, partition_events_by_key
-from tester.porcupine.lookahead import RegisterForesight, StringForesight
 from tester.porcupine.model import Model, Operation, Traits
+from tester.porcupine.models.decide_register import decide_register
+from tester.porcupine.models.decide_versioned import decide_versioned
+from tester.porcupine.models.keyed_requests import misfit, partition_by_key, partition_events_by_key
+from tester.porcupine.models.lookahead import RegisterForesight, StringForesight
 
 __all__ = [
     "KvInput",

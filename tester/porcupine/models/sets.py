@@ -12,9 +12,9 @@ from collections.abc import Sequence
 from math import inf
 from typing import Any
 
-from tester.porcupine.explain import refutation
-from tester.porcupine.keyed_requests import Reply, Request, describe_request, request_model, short
+from tester.porcupine.evidence.explain import refutation
 from tester.porcupine.model import Decision, Finding, Model, Operation, Traits
+from tester.porcupine.models.keyed_requests import Reply, Request, describe_request, request_model, short
 
 __all__ = ["set_model"]
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 
-from tester.porcupine.ready_models import KvOutput
+from tester.porcupine.models.ready_models import KvOutput
 
 __all__ = ["ENDINGS", "Claim", "TxnInput", "claim_of"]
 

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from typing import Any
 
-from tester.porcupine.keyed_requests import Reply, Request, request_model
 from tester.porcupine.model import Model, Traits
+from tester.porcupine.models.keyed_requests import Reply, Request, request_model
 
 __all__ = ["multi_register_model"]
 

@@ -6,13 +6,13 @@ import reprlib
 from collections.abc import Sequence
 from contextvars import copy_context
 
-from tester.porcupine.decide_transactions import analyse, legal_beginning
-from tester.porcupine.dependency_graph import Anomaly
 from tester.porcupine.errors import HistoryError
-from tester.porcupine.explain import where
+from tester.porcupine.evidence.explain import where
 from tester.porcupine.model import Contradiction, Decision, Finding, Model, Operation, Traits
-from tester.porcupine.ready_models import KvOutput
-from tester.porcupine.transaction_effects import ENDINGS, TxnInput, claim_of
+from tester.porcupine.models.decide_transactions import analyse, legal_beginning
+from tester.porcupine.models.dependency_graph import Anomaly
+from tester.porcupine.models.ready_models import KvOutput
+from tester.porcupine.models.transaction_effects import ENDINGS, TxnInput, claim_of
 
 __all__ = ["TxnInput", "transaction_model"]
 

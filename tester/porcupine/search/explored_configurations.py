@@ -13,7 +13,7 @@ _MEMO = 500_000
 
 
 class Memo:
-    """The configurations explored so far, by stage and state. `tester.porcupine.stage_search` defines dominance.
+    """The configurations explored so far, by stage and state. `tester.porcupine.search.stage_search` defines dominance.
 
     Its size is bounded, so it may forget some.
     """

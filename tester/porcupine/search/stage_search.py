@@ -50,12 +50,12 @@ from collections.abc import Iterator
 from dataclasses import fields, is_dataclass
 from typing import Any, TypeAlias
 
-from tester.porcupine.build_linearization import Placement
-from tester.porcupine.explored_configurations import Memo
 from tester.porcupine.model import ANY_STATE, CheckResult, Model, Traits
 from tester.porcupine.model_steps import IMPOSSIBLE, Stepper
-from tester.porcupine.open_operations import BLIND, CHANGING, LOOKING, WAITING, OpenOperations
 from tester.porcupine.operation_timeline import Timeline
+from tester.porcupine.search.build_linearization import Placement
+from tester.porcupine.search.explored_configurations import Memo
+from tester.porcupine.search.open_operations import BLIND, CHANGING, LOOKING, WAITING, OpenOperations
 
 __all__ = ["StageSearch", "identical", "traits_of"]
 

@@ -28,7 +28,7 @@ from typing import Any, NamedTuple
 from tester.porcupine.model import CheckResult
 from tester.porcupine.model_steps import IMPOSSIBLE, Stepper
 from tester.porcupine.operation_timeline import Timeline
-from tester.porcupine.stage_search import identical, traits_of
+from tester.porcupine.search.stage_search import identical, traits_of
 
 __all__ = ["Dive", "StateGraph", "Sweep"]
 

@@ -9,8 +9,8 @@ from dataclasses import dataclass
 from functools import cached_property
 from typing import NamedTuple
 
-from labrpc.hosts.code.recorded_lines import CHANGING_METHODS, key_of
-from tester.judge.trace.source_lines import SourceLines, expressions_of, own_lines, statements_of
+from labrpc.compiler.recorded_lines import CHANGING_METHODS, key_of
+from tester.trace.source_lines import SourceLines, expressions_of, own_lines, statements_of
 
 __all__ = ["Code", "CodeFacts", "Uses", "uses_of"]
 

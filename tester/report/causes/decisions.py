@@ -21,7 +21,6 @@ from itertools import islice, takewhile
 from labrpc.analysis.recording.recording import Change, Recording, Variable
 from tester.judge.applied_commands import IN_ORDER, SAME_COMMAND, SNAPSHOT_STATE
 from tester.judge.election_timers import TIMER_RESET
-from tester.judge.trace.run_elements import Message
 from tester.report.case import Case
 from tester.report.causes.chain import Finding
 from tester.report.causes.comparisons.source_facts import attribute_of
@@ -29,6 +28,7 @@ from tester.report.causes.dependencies import NO_VALUE, Dependencies, Edge, Ques
 from tester.report.causes.guards import guards_of, last_whole_iteration
 from tester.report.causes.service_reactions import handling_of_index
 from tester.report.causes.steps import Step
+from tester.trace.run_elements import Message
 
 __all__ = ["Decisions"]
 

@@ -11,14 +11,14 @@ import ast
 from collections.abc import Collection
 
 from labrpc.base.verdict import Verdict
-from labrpc.hosts.code.recorded_values import DECISION, RESULT
+from labrpc.compiler.recorded_values import DECISION, RESULT
 from tester.judge.recoverable import OF_SAVES
-from tester.judge.trace.run_elements import RunTrace
 from tester.report.causes.code_facts import Code, CodeFacts, uses_of
 from tester.report.causes.shown_calls import Call, Row
 from tester.report.causes.steps import Frame, Step
 from tester.report.causes.writers import is_routine_write, sets_a_timer
 from tester.report.topics import topic_of
+from tester.trace.run_elements import RunTrace
 
 __all__ = ["EssentialRows"]
 

@@ -12,7 +12,7 @@ from collections.abc import Callable, Iterator, Mapping
 from itertools import takewhile
 from typing import NamedTuple
 
-from labrpc.hosts.code.recorded_values import RESULT
+from labrpc.compiler.recorded_values import RESULT
 from tester.report.causes.code_facts import Code, uses_of
 from tester.report.causes.guards import last_whole_iteration
 from tester.report.causes.serving_loops import serves, start_of_serving

@@ -7,14 +7,14 @@ from typing import NamedTuple
 
 from labrpc.analysis.recording.trail import Turn
 from labrpc.base.host_names import is_clerk
-from tester.judge.trace.faults import HOLD
-from tester.judge.trace.run_elements import RunTrace
 from tester.report.causes.chain import Link
 from tester.report.causes.dependencies import Dependencies
 from tester.report.causes.shown_calls import USUAL_CALLS, Call, Lead
 from tester.report.causes.starting_points import StartingPoints
 from tester.report.causes.steps import Step, Steps
 from tester.report.causes.writers import changes_state
+from tester.trace.faults import HOLD
+from tester.trace.run_elements import RunTrace
 
 __all__ = ["ReleasedThreads"]
 

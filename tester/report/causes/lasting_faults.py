@@ -6,9 +6,9 @@ from typing import NamedTuple, assert_never
 
 from labrpc.base.host_names import group_of, host_title, is_clerk
 from tester.base.text import seconds
-from tester.judge.trace.faults import Blocks, Detail, Fault
-from tester.judge.trace.run_elements import Band, Call, RunTrace
 from tester.report.case import Case
+from tester.trace.faults import Blocks, Detail, Fault
+from tester.trace.run_elements import Band, Call, RunTrace
 
 __all__ = ["obstacle"]
 

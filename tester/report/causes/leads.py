@@ -18,7 +18,6 @@ import ast
 from collections.abc import Iterable, Iterator, Sequence
 
 from labrpc.base.verdict import Verdict
-from tester.judge.trace.run_elements import RunTrace
 from tester.report.causes.chain import Finding
 from tester.report.causes.code_facts import Code
 from tester.report.causes.dependencies import Dependencies
@@ -32,6 +31,7 @@ from tester.report.causes.steps import Step
 from tester.report.causes.subject_code import SubjectCode
 from tester.report.causes.writers import writers_for
 from tester.report.clues.clue import Clue
+from tester.trace.run_elements import RunTrace
 
 __all__ = ["Leads"]
 

@@ -11,7 +11,7 @@ from dataclasses import dataclass
 from typing import Any, NamedTuple
 
 from labrpc.base.host_names import is_clerk
-from tester.judge.trace.run_elements import Call, RunTrace
+from tester.trace.run_elements import Call, RunTrace
 
 __all__ = ["Hold", "holds_of"]
 

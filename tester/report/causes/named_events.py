@@ -10,12 +10,12 @@ from tester.clusters.clerks import RIGHT_RESULT
 from tester.judge.clerk_rules import JUSTIFIED_MAYBE
 from tester.judge.linearizability import LINEARIZABLE
 from tester.judge.operation_story import FINAL_ERRS
-from tester.judge.trace.message_text import ending_verb
-from tester.judge.trace.packet_text import packet_of
-from tester.judge.trace.payload_decoding import err_of
-from tester.judge.trace.run_elements import Call, Message, RunTrace
-from tester.judge.trace.socket_exchanges import answers_of_a_session
 from tester.report.topics import topic_of
+from tester.trace.message_text import ending_verb
+from tester.trace.packet_text import packet_of
+from tester.trace.payload_decoding import err_of
+from tester.trace.run_elements import Call, Message, RunTrace
+from tester.trace.socket_exchanges import answers_of_a_session
 
 __all__ = [
     "answerers",

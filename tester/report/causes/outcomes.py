@@ -15,7 +15,7 @@ import ast
 import re
 
 from labrpc.analysis.recording.recording import Change
-from labrpc.hosts.code.recorded_values import DECISION, condition_of, label_of, operands_of
+from labrpc.compiler.recorded_values import DECISION, condition_of, label_of, operands_of
 from tester.report.causes.steps import Step, Value, Values
 
 __all__ = ["decision_of", "is_object", "named_values", "outcome_of"]

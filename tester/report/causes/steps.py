@@ -20,8 +20,8 @@ from typing import Any
 from labrpc.analysis.recording.recording import Change, Origin
 from labrpc.analysis.recording.trail import MADE, Received, Seen, Trail, Woke, Yielded
 from labrpc.base.host_names import is_clerk
-from labrpc.hosts.code.recorded_lines import ENTER, LEAVE
-from labrpc.hosts.code.recorded_values import DECISION
+from labrpc.compiler.recorded_lines import ENTER, LEAVE
+from labrpc.compiler.recorded_values import DECISION
 from tester.report.causes.code_facts import Code, CodeFacts
 
 __all__ = ["ANY_ITEM", "Frame", "Step", "Steps", "Value", "Values"]

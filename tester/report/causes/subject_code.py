@@ -8,7 +8,6 @@ from functools import cached_property
 from itertools import islice, product
 
 from labrpc.analysis.recording.recording import Change, Recording
-from tester.judge.trace.run_elements import Call, Message
 from tester.report.causes.client_code import ClientCode
 from tester.report.causes.dependencies import Dependencies
 from tester.report.causes.excerpts import is_informative
@@ -16,6 +15,7 @@ from tester.report.causes.shown_calls import Lead
 from tester.report.causes.steps import Frame, Step
 from tester.report.subjects.subject import Subject
 from tester.report.subjects.traffic import Exchange
+from tester.trace.run_elements import Call, Message
 
 __all__ = ["SubjectCode"]
 

@@ -7,7 +7,7 @@ import re
 from collections.abc import Iterator
 
 from labrpc.analysis.recording.recording import Change, ListEdit, Recording, Variable
-from labrpc.hosts.code.watched_names import VARIABLES
+from labrpc.compiler.watched_names import VARIABLES
 from tester.report.causes.chain import Write
 from tester.report.causes.comparisons.source_facts import attribute_of
 from tester.report.causes.log_writes import log_write

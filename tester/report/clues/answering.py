@@ -10,12 +10,12 @@ from itertools import pairwise
 from labrpc.base.host_names import host_title
 from tester.base.text import seconds
 from tester.judge.clerk_rules import CERTAIN_VERSION, JUSTIFIED_MAYBE, TOLD_RESULT
-from tester.judge.trace.clerk_run import ClerkRequest
-from tester.judge.trace.payload_decoding import err_of, member_name
-from tester.judge.trace.run_elements import Call, Message
 from tester.report.case import Case
 from tester.report.clues.clue import Clue, explains
 from tester.report.topics import RIGHT_RESULT, UNSPECIFIED, WRONG_RESULT
+from tester.trace.clerk_run import ClerkRequest
+from tester.trace.payload_decoding import err_of, member_name
+from tester.trace.run_elements import Call, Message
 
 __all__ = [
     "answered_from_own_state",

@@ -11,12 +11,12 @@ from tester.judge.commitment import ON_A_MAJORITY
 from tester.judge.elections import NEW_INDEX
 from tester.judge.graded_rules import FEW_RPCS
 from tester.judge.log_matching import ONE_ENTRY
-from tester.judge.trace.raft_exchanges import Append
-from tester.judge.trace.run_elements import Message
 from tester.report.case import Case
 from tester.report.clues.clue import Clue, explains
 from tester.report.clues.replies import Acknowledgement, acknowledgements
 from tester.report.topics import STALLED, UNSPECIFIED
+from tester.trace.raft_exchanges import Append
+from tester.trace.run_elements import Message
 
 __all__ = [
     "committed_too_early",

@@ -7,9 +7,9 @@ from typing import NamedTuple
 
 from tester.base.text import seconds
 from tester.judge.saved_first import ENTRIES_SAVED, OWN_VOTE_SAVED, VOTE_SAVED
-from tester.judge.trace.run_elements import Message, Note
 from tester.report.case import Case
 from tester.report.clues.clue import Clue, explains
+from tester.trace.run_elements import Message, Note
 
 __all__ = ["saved_before_the_answer"]
 

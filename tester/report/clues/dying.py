@@ -6,11 +6,11 @@ from collections.abc import Iterator
 
 from labrpc.base.code_rules import THREADS_SURVIVE
 from tester.base.text import seconds
-from tester.judge.trace.raft_exchanges import INSTALL, METHODS, term_of
-from tester.judge.trace.raft_run import RaftRun
-from tester.judge.trace.run_elements import RAFT
 from tester.report.case import Case
 from tester.report.clues.clue import Clue, explains
+from tester.trace.raft_exchanges import INSTALL, METHODS, term_of
+from tester.trace.raft_run import RaftRun
+from tester.trace.run_elements import RAFT
 
 __all__ = ["before_the_death"]
 

@@ -12,12 +12,12 @@ from tester.judge.clerk_rules import JUSTIFIED_MAYBE
 from tester.judge.election_timers import TIMER_RESET
 from tester.judge.graded_rules import QUIET_RESTART, STEADY_TERM
 from tester.judge.progress import APPLIED_IN_TIME
-from tester.judge.trace.raft_exchanges import INSTALL, Append, Vote
-from tester.judge.trace.raft_run import Incarnation, MessageArrival
-from tester.judge.trace.run_elements import Message
 from tester.report.case import Case
 from tester.report.clues.clue import Clue, explains
 from tester.report.topics import NO_LEADER, RIGHT_RESULT, STALLED
+from tester.trace.raft_exchanges import INSTALL, Append, Vote
+from tester.trace.raft_run import Incarnation, MessageArrival
+from tester.trace.run_elements import Message
 
 __all__ = [
     "gave_up_leading",

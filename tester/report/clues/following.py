@@ -6,9 +6,9 @@ from collections.abc import Iterator
 
 from tester.base.text import seconds, short_repr
 from tester.judge.applied_commands import IN_ORDER, SAME_COMMAND
-from tester.judge.trace.run_elements import Message
 from tester.report.case import Case
 from tester.report.clues.clue import Clue, explains
+from tester.trace.run_elements import Message
 
 __all__ = ["command_moved", "snapshot_out_of_order"]
 

@@ -13,13 +13,13 @@ from tester.judge.applied_commands import SNAPSHOT_STATE
 from tester.judge.elections import NEW_INDEX
 from tester.judge.following import KEEPS_ACKNOWLEDGED, KEEPS_ITS_LOG
 from tester.judge.graded_rules import FEW_RPCS, RIGHT_COUNT, STEADY_TERM
-from tester.judge.trace.raft_exchanges import Append
-from tester.judge.trace.raft_run import Incarnation
-from tester.judge.trace.run_elements import Message
 from tester.report.case import Case
 from tester.report.clues.clue import Clue, explains
 from tester.report.clues.replies import acknowledgements, is_refused
 from tester.report.topics import DIVERGED, NO_LEADER, STALLED, UNSPECIFIED, WRONG_RESULT
+from tester.trace.raft_exchanges import Append
+from tester.trace.raft_run import Incarnation
+from tester.trace.run_elements import Message
 
 __all__ = [
     "acknowledged_sent_again",

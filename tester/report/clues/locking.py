@@ -7,11 +7,11 @@ from collections.abc import Iterator
 from labrpc.base.code_rules import THREADS_SURVIVE
 from tester.base.text import seconds
 from tester.judge.clerk_rules import ONE_HOLDER
-from tester.judge.trace.clerk_run import ClerkRequest, ClerkRun
-from tester.judge.trace.run_elements import Call
 from tester.report.case import Case
 from tester.report.clues.clue import Clue, explains
 from tester.report.topics import UNSPECIFIED
+from tester.trace.clerk_run import ClerkRequest, ClerkRun
+from tester.trace.run_elements import Call
 
 __all__ = ["freed_at_another_version", "lock_taken_wrongly", "same_name_in_two_clerks"]
 

@@ -9,12 +9,12 @@ from typing import NamedTuple
 from tester.base.text import seconds
 from tester.judge.following import CONSISTENCY_CHECK, KEEPS_ACKNOWLEDGED, KEEPS_ITS_LOG
 from tester.judge.progress import APPLIED_IN_TIME
-from tester.judge.trace.raft_exchanges import Append
-from tester.judge.trace.run_elements import Message
 from tester.report.case import Case
 from tester.report.clues.clue import Clue, explains
 from tester.report.clues.replies import is_refused
 from tester.report.topics import STALLED
+from tester.trace.raft_exchanges import Append
+from tester.trace.run_elements import Message
 
 __all__ = ["accepted_and_refused", "conflict_kept", "lost_own_entries", "refused_in_a_row", "skipped_entries"]
 

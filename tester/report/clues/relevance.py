@@ -22,10 +22,10 @@ from labrpc.wire.codec import Record
 from tester.judge.applied_commands import IN_ORDER, SNAPSHOT_AHEAD
 from tester.judge.graded_rules import STEADY_TERM
 from tester.judge.recoverable import OF_SAVES
-from tester.judge.trace.raft_exchanges import APPEND, INSTALL
 from tester.report.case import Case
 from tester.report.clues.clue import Clue
 from tester.report.topics import NO_LEADER, STALLED
+from tester.trace.raft_exchanges import APPEND, INSTALL
 
 __all__ = ["Relevance"]
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable
 from typing import NamedTuple
 
-from tester.judge.trace.raft_exchanges import Append
+from tester.trace.raft_exchanges import Append
 
 __all__ = ["Acknowledgement", "acknowledgements", "is_refused"]
 

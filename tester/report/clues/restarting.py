@@ -10,14 +10,14 @@ from tester.base.text import seconds
 from tester.judge.applied_commands import IN_ORDER, SAME_COMMAND
 from tester.judge.commitment import ON_A_MAJORITY, OWN_TERM
 from tester.judge.following import KEEPS_ACKNOWLEDGED, KEEPS_ITS_LOG
-from tester.judge.trace.raft_run import Incarnation, RaftRun
-from tester.judge.trace.run_elements import Call, Note
-from tester.judge.trace.snapshot_sources import SnapshotSource
 from tester.judge.up_to_date import OFFERS_ITS_LOG, UP_TO_DATE
 from tester.report.case import Case
 from tester.report.clues.clue import Clue, explains
 from tester.report.clues.replies import is_refused
 from tester.report.topics import DIVERGED, STALLED
+from tester.trace.raft_run import Incarnation, RaftRun
+from tester.trace.run_elements import Call, Note
+from tester.trace.snapshot_sources import SnapshotSource
 
 __all__ = [
     "applied_too_early",

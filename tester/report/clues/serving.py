@@ -8,13 +8,13 @@ from collections.abc import Iterator
 from labrpc.wire.codec import Record
 from tester.base.text import seconds
 from tester.judge.graded_rules import DISTINCT_RESULTS, FAST_PUTS, RIGHT_COUNT
-from tester.judge.trace.message_text import words
-from tester.judge.trace.operation_times import PUT, OperationTimes
-from tester.judge.trace.payload_decoding import err_of
-from tester.judge.trace.run_elements import Message, Note
 from tester.report.case import Case
 from tester.report.clues.clue import Clue, explains
 from tester.report.topics import WRONG_RESULT
+from tester.trace.message_text import words
+from tester.trace.operation_times import PUT, OperationTimes
+from tester.trace.payload_decoding import err_of
+from tester.trace.run_elements import Message, Note
 
 __all__ = ["mixed_get", "same_command_twice", "time_of_a_put"]
 

@@ -11,11 +11,11 @@ from labrpc.base.verdict import Verdict
 from tester.base.text import listed
 from tester.judge.graded_rules import CHANGE_SUCCEEDS, RIGHT_CONFIGURATION
 from tester.judge.shard_rules import OLD_IS_REFUSED, ONLY_OLD_IS_OLD
-from tester.judge.trace.message_text import request_text
-from tester.judge.trace.payload_decoding import err_of
-from tester.judge.trace.run_elements import Message
 from tester.report.case import Case
 from tester.report.clues.clue import Clue, explains
+from tester.trace.message_text import request_text
+from tester.trace.payload_decoding import err_of
+from tester.trace.run_elements import Message
 
 __all__ = ["harmful_replies", "what_it_keeps_asking"]
 

@@ -9,10 +9,10 @@ from labrpc.base.host_names import host_title
 from tester.base.text import seconds
 from tester.judge.graded_rules import JOB_ENDS
 from tester.judge.job_output import ALL_KEYS, KEY_ONCE, OUTPUT_FILES, RIGHT_LINES, WHOLE_FILES
-from tester.judge.trace.run_elements import Message
 from tester.report.case import Case
 from tester.report.clues.clue import Clue, explains
 from tester.report.topics import UNSPECIFIED
+from tester.trace.run_elements import Message
 
 __all__ = ["misused_files"]
 

@@ -9,12 +9,12 @@ from tester.base.text import seconds
 from tester.judge.election_timers import NEW_TIMEOUT
 from tester.judge.elections import MAJORITY, ONE_VOTE, TRUE_ROLE
 from tester.judge.following import KEEPS_ACKNOWLEDGED
-from tester.judge.trace.raft_exchanges import Append, Vote, term_of
-from tester.judge.trace.raft_run import Incarnation, RaftRun
-from tester.judge.trace.run_elements import Message
 from tester.report.case import Case
 from tester.report.clues.clue import Clue, explains
 from tester.report.topics import DIVERGED, FALSE_LEADER, UNSPECIFIED
+from tester.trace.raft_exchanges import Append, Vote, term_of
+from tester.trace.raft_run import Incarnation, RaftRun
+from tester.trace.run_elements import Message
 
 __all__ = ["answers_to_the_candidate", "between_two_votes", "election_after_a_refusal", "led_without_an_election"]
 

@@ -10,11 +10,11 @@ from labrpc.base.code_rules import CALLS_RETURN
 from labrpc.base.host_names import host_order
 from tester.base.text import listed, seconds
 from tester.judge.graded_rules import DISTINCT_RESULTS, OWN_RESULT
-from tester.judge.trace.clerk_run import ClerkRequest
-from tester.judge.trace.raft_exchanges import Append
-from tester.judge.trace.run_elements import Call
 from tester.report.case import Case
 from tester.report.clues.clue import Clue, explains
+from tester.trace.clerk_run import ClerkRequest
+from tester.trace.raft_exchanges import Append
+from tester.trace.run_elements import Call
 
 __all__ = ["equal_results", "what_a_clerk_hears", "what_a_submit_waits_for", "whose_result"]
 

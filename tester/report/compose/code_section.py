@@ -21,8 +21,8 @@ from rich.text import Text
 
 from labrpc.virtual.untrusted_child import harmless
 from tester.report.causes.chain import ChainLine, Link
-from tester.report.timeline.diagram_layout import MARK, OMITTED
-from tester.report.timeline.sequence_diagram import call_style
+from tester.report.drawings.diagram_layout import MARK, OMITTED
+from tester.report.drawings.sequence_diagram import call_style
 
 __all__ = ["code_lines"]
 

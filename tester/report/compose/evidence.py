@@ -20,9 +20,9 @@ from labrpc.wire.journal import Journal
 from tester.clusters.run import Run
 from tester.engine.interrupts import TookTooLong
 from tester.judge.linearizability import rival_events
-from tester.judge.trace.journal_reader import read
-from tester.judge.trace.run_elements import RunTrace
-from tester.report.failures.shortened_journal import shortened
+from tester.report.compose.shortened_journal import shortened
+from tester.trace.journal_reader import read
+from tester.trace.run_elements import RunTrace
 
 __all__ = ["MOST_EVENTS", "Evidence"]
 

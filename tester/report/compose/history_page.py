@@ -6,12 +6,12 @@ from collections.abc import Sequence
 
 from tester.judge.history_clock import CallFinder
 from tester.judge.linearizability import LINEARIZABLE, SERIALIZABLE
-from tester.judge.trace.run_elements import Call, RunTrace
 from tester.porcupine import LinearizationInfo
-from tester.porcupine.contradiction import contradiction_of_the_culprit, find_contradiction
+from tester.porcupine.search.contradiction import contradiction_of_the_culprit, find_contradiction
 from tester.porcupine.visualize import FailedTest, history_html
+from tester.report.compose.report import Report
 from tester.report.culprit import blamed_calls
-from tester.report.failures.report import Report
+from tester.trace.run_elements import Call, RunTrace
 
 __all__ = ["history_page"]
 

@@ -19,7 +19,7 @@ from rich.cells import cell_len
 from labrpc.base.host_names import host_order
 from labrpc.errors import UsageError
 from labrpc.wire.journal import Annotated, Booted, Printed, Reported
-from tester.judge.trace.annotations import End, OpenAnnotations, duration_of
+from tester.trace.annotations import End, OpenAnnotations, duration_of
 
 __all__ = ["ESCAPES", "PRINTED", "LogLine", "Survey", "log_lines"]
 

@@ -13,21 +13,21 @@ from typing import Literal, NamedTuple
 from labrpc.base.code_rules import CALLS_RETURN, LOST_VALUE
 from labrpc.base.host_names import host_title
 from labrpc.base.verdict import Verdict
-from labrpc.hosts.code.stdlib.futures import UNRETRIEVED
+from labrpc.machine.stdlib.futures import UNRETRIEVED
 from labrpc.wire.races import Race
 from tester.base.text import clauses, seconds
 from tester.clusters.cluster import Cluster
 from tester.engine.risks import earlier_rule
 from tester.judge.data_races import describe
-from tester.judge.trace.run_elements import RunTrace
 from tester.report.case import Case
 from tester.report.causes.find_causes import Causes
 from tester.report.causes.lasting_faults import obstacle
 from tester.report.clues.breaches import can_explain
 from tester.report.clues.clue import Clue
-from tester.report.failures.evidence import Evidence
-from tester.report.failures.relevant_races import deciding_race
+from tester.report.compose.evidence import Evidence
+from tester.report.compose.relevant_races import deciding_race
 from tester.report.topics import topic_of
+from tester.trace.run_elements import RunTrace
 
 __all__ = ["Remark", "obstacles", "relevant_remarks", "remarked_events", "untold_warnings"]
 

@@ -22,7 +22,6 @@ from labrpc.wire.races import Race
 from tester.base.garbage_collection import collection_paused
 from tester.clusters.cluster import Cluster
 from tester.judge.data_races import NO_RACE
-from tester.judge.trace.run_elements import Note, RunTrace
 from tester.porcupine import LinearizationInfo, Model, check_operations_verbose
 from tester.report.case import Case
 from tester.report.causes.earlier_risks import related_risk, with_code_of
@@ -31,18 +30,19 @@ from tester.report.clues.breaches import breach_clues
 from tester.report.clues.clue import Clue
 from tester.report.clues.find_clues import clues_of
 from tester.report.clues.sharding import harmful_replies
-from tester.report.failures.evidence import Evidence
-from tester.report.failures.relevant_races import deciding_race, relevant_races
-from tester.report.failures.remarks import Remark, obstacles, relevant_remarks, remarked_events, untold_warnings
-from tester.report.failures.second_run import SecondRun
+from tester.report.compose.evidence import Evidence
+from tester.report.compose.relevant_races import deciding_race, relevant_races
+from tester.report.compose.remarks import Remark, obstacles, relevant_remarks, remarked_events, untold_warnings
+from tester.report.compose.second_run import SecondRun
+from tester.report.drawings.decisions_in_words import Sentence, describe, remaining_text
+from tester.report.drawings.pictures.choice import picture_of
+from tester.report.drawings.pictures.picture import Picture
 from tester.report.omissions import CODE, STORY, Omissions
 from tester.report.state.reader import read_states
 from tester.report.state.server_states import add_recording
 from tester.report.story.events import Story
 from tester.report.story.selection import story_of
-from tester.report.timeline.decisions_in_words import Sentence, describe, remaining_text
-from tester.report.timeline.pictures.choice import picture_of
-from tester.report.timeline.pictures.picture import Picture
+from tester.trace.run_elements import Note, RunTrace
 
 __all__ = ["Report", "place_in", "whole_report"]
 

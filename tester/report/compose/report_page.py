@@ -5,10 +5,10 @@ from __future__ import annotations
 from msgspec.structs import replace
 
 from tester.engine.risks import earlier_sentence
-from tester.report.failures.history_page import history_page
-from tester.report.failures.report import Report
-from tester.report.timeline.html_page import page_html
-from tester.report.timeline.page_cause import PageCause
+from tester.report.compose.history_page import history_page
+from tester.report.compose.report import Report
+from tester.report.drawings.html_page import page_html
+from tester.report.drawings.page_cause import PageCause
 
 __all__ = ["page_cause", "pages_of", "report_page"]
 

@@ -18,13 +18,13 @@ from tester.base.shell_words import folded
 from tester.base.terminal_excerpt import clipped
 from tester.base.text import clauses, wrapped_lines
 from tester.engine.risks import earlier_sentence
-from tester.report.failures.code_section import code_lines
-from tester.report.failures.remarks import Remark
-from tester.report.failures.report import Report
+from tester.report.compose.code_section import code_lines
+from tester.report.compose.remarks import Remark
+from tester.report.compose.report import Report
+from tester.report.drawings.sequence_diagram import FAILURE, diagram_lines
+from tester.report.drawings.short_names import ShortNames
 from tester.report.omissions import CODE, STORY
 from tester.report.story.events import Story
-from tester.report.timeline.sequence_diagram import FAILURE, diagram_lines
-from tester.report.timeline.short_names import ShortNames
 
 __all__ = ["Sections", "height", "remark", "story_lines", "title_line"]
 

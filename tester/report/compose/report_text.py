@@ -7,9 +7,9 @@ from collections.abc import Iterator, Sequence
 from rich.text import Text
 
 from tester.judge.data_races import describe
-from tester.report.failures.report import Report
-from tester.report.failures.report_sections import Sections, remark
-from tester.report.timeline.short_names import ShortNames
+from tester.report.compose.report import Report
+from tester.report.compose.report_sections import Sections, remark
+from tester.report.drawings.short_names import ShortNames
 
 __all__ = ["report_text"]
 

@@ -11,9 +11,9 @@ from rich.text import Text
 
 from tester.base.text import listed
 from tester.judge.data_races import NO_RACE
-from tester.report.failures.report import Report
-from tester.report.failures.report_sections import Sections, remark
-from tester.report.timeline.short_names import ShortNames
+from tester.report.compose.report import Report
+from tester.report.compose.report_sections import Sections, remark
+from tester.report.drawings.short_names import ShortNames
 
 __all__ = ["short_report", "verdict_box"]
 

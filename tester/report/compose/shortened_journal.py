@@ -29,7 +29,7 @@ from labrpc.wire.journal import (
     Sent,
     Stopped,
 )
-from tester.judge.trace.run_elements import LEFT_OUT
+from tester.trace.run_elements import LEFT_OUT
 
 __all__ = ["shortened"]
 

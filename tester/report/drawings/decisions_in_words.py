@@ -16,10 +16,10 @@ from labrpc.base.thread_names import shown_name
 from labrpc.virtual.scheduler import GIVE_WAY_NS
 from labrpc.wire.journal import Sent
 from tester.base.text import listed, shortened, span
-from tester.judge.trace.decision_origins import COMMANDS, DecisionOrigin, origin_of
-from tester.judge.trace.faults import fault_of
-from tester.judge.trace.payload_decoding import message_body
-from tester.judge.trace.raft_exchanges import APPEND, INSTALL, VOTE
+from tester.trace.decision_origins import COMMANDS, DecisionOrigin, origin_of
+from tester.trace.faults import fault_of
+from tester.trace.payload_decoding import message_body
+from tester.trace.raft_exchanges import APPEND, INSTALL, VOTE
 
 __all__ = ["Sentence", "describe", "remaining_text"]
 

@@ -27,18 +27,18 @@ from tester.base.pages.markup import Markup, filled, join, tag
 from tester.base.text import clauses
 from tester.judge.linearizability import LINEARIZABLE, SERIALIZABLE, time_of_failure
 from tester.judge.recoverable import OF_SAVES
-from tester.judge.trace.run_elements import RunTrace
-from tester.porcupine.linearization_info import LinearizationInfo
+from tester.porcupine.evidence.linearization_info import LinearizationInfo
 from tester.porcupine.model import Model, NondeterministicModel
 from tester.report.causes.chain import Link
-from tester.report.timeline.page_calls import calls_html
-from tester.report.timeline.page_cause import NO_CAUSE, PageCause, cause_of
-from tester.report.timeline.page_code import code_of
-from tester.report.timeline.page_data import data_of
-from tester.report.timeline.page_picture import picture_html
-from tester.report.timeline.page_story import story_html
-from tester.report.timeline.pictures.picture import Picture
-from tester.report.timeline.short_names import ShortNames
+from tester.report.drawings.page_calls import calls_html
+from tester.report.drawings.page_cause import NO_CAUSE, PageCause, cause_of
+from tester.report.drawings.page_code import code_of
+from tester.report.drawings.page_data import data_of
+from tester.report.drawings.page_picture import picture_html
+from tester.report.drawings.page_story import story_html
+from tester.report.drawings.pictures.picture import Picture
+from tester.report.drawings.short_names import ShortNames
+from tester.trace.run_elements import RunTrace
 
 __all__ = ["page_html", "timeline_parts", "write_page"]
 
@@ -176,7 +176,7 @@ def timeline_parts(
 ) -> tuple[Markup, Markup, Markup]:
     """Returns the body, the styles, and the script that defines `showRun(data)`. `controls` go above the chart."""
     body = filled(
-        source("tester.report.timeline", "page.html"),
+        source("tester.report.drawings", "page.html"),
         title=title,
         verdict=verdict,
         history=history,
@@ -188,9 +188,9 @@ def timeline_parts(
         story_hidden=Markup("" if story else " hidden"),
         link=link,
     )
-    run = Markup(f"function showRun(data) {{\n{source('tester.report.timeline', *_SCRIPTS)}\n}}\n")
+    run = Markup(f"function showRun(data) {{\n{source('tester.report.drawings', *_SCRIPTS)}\n}}\n")
     return (
         body,
-        source("tester.report.timeline", "page.css", "insides.css", "cause.css", "story.css", "picture.css"),
-        join([source("tester.report.timeline", "state.js"), run]),
+        source("tester.report.drawings", "page.css", "insides.css", "cause.css", "story.css", "picture.css"),
+        join([source("tester.report.drawings", "state.js"), run]),
     )

@@ -8,8 +8,8 @@ from collections.abc import Iterator
 
 from tester.base.pages.markup import Markup, join, tag
 from tester.report.causes.chain import ChainLine, Link
-from tester.report.timeline.diagram_layout import MARK, OMITTED
-from tester.report.timeline.page_cause import PageCause
+from tester.report.drawings.diagram_layout import MARK, OMITTED
+from tester.report.drawings.page_cause import PageCause
 
 __all__ = ["calls_html"]
 

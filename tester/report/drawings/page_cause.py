@@ -12,10 +12,10 @@ from labrpc.base.thread_names import thread_title
 from labrpc.base.verdict import Verdict
 from labrpc.wire.races import Access, Race
 from tester.judge.data_races import describe
-from tester.judge.trace.source_lines import SourceLines
 from tester.report.causes.chain import ChainLine, Finding, Link
 from tester.report.causes.find_causes import Causes
 from tester.report.story.events import Story
+from tester.trace.source_lines import SourceLines
 
 __all__ = ["NO_CAUSE", "PageCause", "cause_of"]
 

@@ -6,8 +6,8 @@ from collections.abc import Sequence
 from typing import Any
 
 from labrpc.analysis.recording.recording import Origin, Recording
-from tester.judge.trace.source_lines import SourceLines
-from tester.report.timeline.page_data import Interned
+from tester.report.drawings.page_data import Interned
+from tester.trace.source_lines import SourceLines
 
 __all__ = ["code_of"]
 

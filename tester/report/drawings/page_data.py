@@ -18,14 +18,14 @@ from labrpc import SHARDS
 from labrpc.base.host_names import host_order, host_title, is_clerk
 from labrpc.base.verdict import Verdict
 from tester.base.text import shortened
-from tester.judge.trace.message_text import KINDS, call_text, fields_of, kind_of, label_of, loss_text, words
-from tester.judge.trace.run_elements import Band, Call, Message, RunTrace
-from tester.porcupine.linearization_info import LinearizationInfo
+from tester.porcupine.evidence.linearization_info import LinearizationInfo
 from tester.porcupine.model import Model, NondeterministicModel
 from tester.report.causes.lock_holds import holds_of
 from tester.report.culprit import blamed_calls
-from tester.report.timeline.page_linearization import order_of
-from tester.report.timeline.page_states import log_changes, role_bars
+from tester.report.drawings.page_linearization import order_of
+from tester.report.drawings.page_states import log_changes, role_bars
+from tester.trace.message_text import KINDS, call_text, fields_of, kind_of, label_of, loss_text, words
+from tester.trace.run_elements import Band, Call, Message, RunTrace
 
 __all__ = ["Interned", "data_of"]
 

@@ -12,11 +12,11 @@ from typing import Any
 
 from tester.base.text import shortened
 from tester.judge.history_clock import CallFinder
-from tester.judge.trace.message_text import words
-from tester.judge.trace.run_elements import Call
-from tester.porcupine.explain import explanation_in_seconds
-from tester.porcupine.linearization_info import LinearizationInfo
+from tester.porcupine.evidence.explain import explanation_in_seconds
+from tester.porcupine.evidence.linearization_info import LinearizationInfo
 from tester.porcupine.model import Model, NondeterministicModel, Operation
+from tester.trace.message_text import words
+from tester.trace.run_elements import Call
 
 __all__ = ["order_of"]
 

@@ -6,7 +6,7 @@ from rich.console import Console
 from rich.segment import Segment
 
 from tester.base.pages.markup import Markup, join, tag
-from tester.report.timeline.pictures.picture import Picture
+from tester.report.drawings.pictures.picture import Picture
 
 __all__ = ["picture_html"]
 

@@ -12,10 +12,10 @@ from itertools import groupby
 from typing import NamedTuple
 
 from labrpc.analysis.recording.recording import Log
-from tester.judge.trace.raft_run import RaftRun
-from tester.judge.trace.run_elements import RoleSpan, RunTrace
 from tester.report.state.server_states import ServerStates, standing
 from tester.report.story.roles import shown_by_messages
+from tester.trace.raft_run import RaftRun
+from tester.trace.run_elements import RoleSpan, RunTrace
 
 __all__ = ["LogChange", "RoleBar", "log_changes", "role_bars"]
 

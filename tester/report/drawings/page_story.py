@@ -15,8 +15,8 @@ from itertools import pairwise
 from typing import NamedTuple
 
 from tester.base.pages.markup import Markup, tag
+from tester.report.drawings.diagram_layout import Layout, Row
 from tester.report.story.events import Kind, Shape, Story, StoryEvent
-from tester.report.timeline.diagram_layout import Layout, Row
 
 __all__ = ["MOST_COLUMNS", "story_html"]
 

@@ -42,8 +42,8 @@ import msgspec
 
 from labrpc.base.host_names import host_order, host_title, is_clerk
 from labrpc.base.verdict import Verdict
-from tester.judge.trace.message_text import call_text, fields_of, kind_of, label_of, words
-from tester.judge.trace.run_elements import Message, RunTrace
+from tester.trace.message_text import call_text, fields_of, kind_of, label_of, words
+from tester.trace.run_elements import Message, RunTrace
 
 __all__ = ["trace_events", "trace_lines"]
 

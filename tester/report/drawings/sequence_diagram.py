@@ -24,9 +24,9 @@ from rich.text import Span, Text
 
 from labrpc.base.host_names import host_title
 from tester.base.text import shortened
+from tester.report.drawings.diagram_layout import Column, Layout, Row
+from tester.report.drawings.lane_spacing import Wish, spaced
 from tester.report.story.events import Kind, Shape, Story, StoryEvent
-from tester.report.timeline.diagram_layout import Column, Layout, Row
-from tester.report.timeline.lane_spacing import Wish, spaced
 
 __all__ = ["FAILURE", "call_style", "diagram_lines", "listing_lines"]
 

@@ -17,10 +17,10 @@ from string import ascii_uppercase
 from msgspec.structs import replace
 from rich.text import Text
 
-from tester.judge.trace.run_elements import RunTrace
 from tester.report.causes.chain import Link
+from tester.report.drawings.pictures.picture import Picture
 from tester.report.story.events import Story
-from tester.report.timeline.pictures.picture import Picture
+from tester.trace.run_elements import RunTrace
 
 __all__ = ["ShortNames"]
 

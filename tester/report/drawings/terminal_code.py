@@ -12,7 +12,7 @@ from labrpc.base.thread_names import thread_title
 from labrpc.errors import UsageError
 from labrpc.virtual.untrusted_child import harmless
 from tester.base.text import shortened, some
-from tester.judge.trace.source_lines import SourceLines
+from tester.trace.source_lines import SourceLines
 
 __all__ = ["watch_lines"]
 

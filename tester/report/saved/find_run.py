@@ -31,9 +31,9 @@ from labrpc.errors import UsageError
 from labrpc.wire.journal import Journal
 from tester.base.terminal_excerpt import clipped
 from tester.base.text import some
-from tester.report.failures.changed_sources import SourceFile, note_on_changes
-from tester.report.failures.folder import CAUSE, FOLDER, JOURNAL, RECORDING, Failure, failure_in, kept
-from tester.report.timeline.page_cause import NO_CAUSE, PageCause
+from tester.report.drawings.page_cause import NO_CAUSE, PageCause
+from tester.report.saved.changed_sources import SourceFile, note_on_changes
+from tester.report.saved.folder import CAUSE, FOLDER, JOURNAL, RECORDING, Failure, failure_in, kept
 
 __all__ = ["KeptRun", "find_run", "hosts_named", "load", "period_ns"]
 

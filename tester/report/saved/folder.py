@@ -39,11 +39,11 @@ from tester.engine.result import storable
 from tester.histories.history_file import save_history
 from tester.judge.old_verdicts import read_old_verdict
 from tester.parts import PACKAGES
-from tester.report.failures.changed_sources import SourceFile
-from tester.report.failures.evidence import Evidence
-from tester.report.failures.failure_kinds import length_of
-from tester.report.failures.report import Report
-from tester.report.failures.report_page import page_cause, pages_of
+from tester.report.compose.evidence import Evidence
+from tester.report.compose.failure_kinds import length_of
+from tester.report.compose.report import Report
+from tester.report.compose.report_page import page_cause, pages_of
+from tester.report.saved.changed_sources import SourceFile
 
 __all__ = [
     "CAUSE",

@@ -22,10 +22,10 @@ import msgspec
 from rich.console import Console
 from rich.text import Text
 
-from labrpc.hosts.code.disk_cache import cache_folder
+from labrpc.compiler.disk_cache import cache_folder
 from tester.engine.pytest_command import start_pytest
-from tester.report.failures.find_run import KeptRun
-from tester.report.failures.folder import CAUSE, RECORDING, Failure, kept
+from tester.report.saved.find_run import KeptRun
+from tester.report.saved.folder import CAUSE, RECORDING, Failure, kept
 
 __all__ = ["allow_late_recording", "record_if_missing"]
 

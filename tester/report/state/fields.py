@@ -14,8 +14,8 @@ from typing import NamedTuple, TypeVar
 
 from labrpc.analysis.recording.raft_samples import RaftSampler, Sample, Scalar, role_named
 from labrpc.analysis.recording.recording import NOT_LEADER, Variable
-from tester.judge.trace.raft_exchanges import Append, Vote
-from tester.judge.trace.raft_run import RaftRun
+from tester.trace.raft_exchanges import Append, Vote
+from tester.trace.raft_run import RaftRun
 
 __all__ = ["TIMER", "ScalarFields", "agreed", "has_usual_name"]
 

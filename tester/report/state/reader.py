@@ -7,11 +7,11 @@ from collections.abc import Iterator
 from labrpc.analysis.recording.host import Recorder
 from labrpc.analysis.recording.raft_samples import RaftSampler
 from labrpc.analysis.recording.recording import ServerState, Variable
-from tester.judge.trace.raft_run import RaftRun
-from tester.judge.trace.run_elements import RunTrace
 from tester.report.state.fields import ScalarFields, has_usual_name
 from tester.report.state.logs import LogFields
 from tester.report.state.write_times import WriteTimes
+from tester.trace.raft_run import RaftRun
+from tester.trace.run_elements import RunTrace
 
 __all__ = ["read_states"]
 

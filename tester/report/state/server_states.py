@@ -7,7 +7,7 @@ from collections import defaultdict
 from collections.abc import Iterator, Sequence
 
 from labrpc.analysis.recording.recording import NOT_LEADER, Recording, ServerState
-from tester.judge.trace.run_elements import ROLE_NAMES, RunTrace
+from tester.trace.run_elements import ROLE_NAMES, RunTrace
 
 __all__ = ["ServerStates", "add_recording", "standing"]
 

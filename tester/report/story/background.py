@@ -8,14 +8,14 @@ from itertools import pairwise
 
 from labrpc.base.host_names import group_of
 from tester.base.text import listed
-from tester.judge.trace.message_text import kind_of
-from tester.judge.trace.packet_text import is_control_packet
-from tester.judge.trace.raft_exchanges import APPEND
-from tester.judge.trace.run_elements import Message, RunTrace
 from tester.report.story import wording
 from tester.report.story.draft import Draft
 from tester.report.story.events import ARROWS, Kind, StoryEvent, in_order
 from tester.report.story.roles import RoleChange
+from tester.trace.message_text import kind_of
+from tester.trace.packet_text import is_control_packet
+from tester.trace.raft_exchanges import APPEND
+from tester.trace.run_elements import Message, RunTrace
 
 __all__ = ["add_roles", "folds", "move_overtaken_arrows"]
 

@@ -12,12 +12,12 @@ from typing import NamedTuple
 from msgspec.structs import replace
 
 from labrpc.base.host_names import group_of, is_clerk
-from tester.judge.trace.shard_moves import INSTALL
 from tester.report.story.events import Kind, Lane, Story, StoryEvent, in_order
 from tester.report.story.service_labels import is_a_read
 from tester.report.subjects.shard import DONE
 from tester.report.subjects.subject import Subject
 from tester.report.subjects.traffic import Exchange
+from tester.trace.shard_moves import INSTALL
 
 __all__ = ["concise_events", "with_group_lanes"]
 

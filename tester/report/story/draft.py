@@ -11,17 +11,17 @@ from collections import defaultdict
 from functools import cached_property
 
 from labrpc.base.host_names import is_clerk
-from tester.judge.trace.packet_text import SOCKET, grpc_frame_of, packet_of
-from tester.judge.trace.payload_decoding import err_of
-from tester.judge.trace.raft_exchanges import Append, Vote, exchange_of
-from tester.judge.trace.run_elements import Band, Call, Message, Note, RunTrace
-from tester.judge.trace.socket_exchanges import outline_of_a_session
 from tester.report.case import Case
 from tester.report.story import wording
 from tester.report.story.events import ARROWS, Kind, StoryEvent
 from tester.report.story.labels import BRIEF, Detail, label
 from tester.report.story.roles import role_changes_in
 from tester.report.story.service_labels import service_label
+from tester.trace.packet_text import SOCKET, grpc_frame_of, packet_of
+from tester.trace.payload_decoding import err_of
+from tester.trace.raft_exchanges import Append, Vote, exchange_of
+from tester.trace.run_elements import Band, Call, Message, Note, RunTrace
+from tester.trace.socket_exchanges import outline_of_a_session
 
 __all__ = ["Draft"]
 

@@ -9,13 +9,13 @@ from __future__ import annotations
 from tester.judge.applied_commands import IN_ORDER, SAME_COMMAND, SNAPSHOT_AHEAD, SNAPSHOT_STATE
 from tester.judge.commitment import ON_A_MAJORITY, OWN_TERM
 from tester.judge.progress import APPLIED_IN_TIME
-from tester.judge.trace.raft_exchanges import Append
-from tester.judge.trace.run_elements import Note
 from tester.report.causes.named_events import answerers
 from tester.report.story import wording
 from tester.report.story.draft import Draft
 from tester.report.story.events import Kind, StoryEvent
 from tester.report.topics import FALSE_LEADER
+from tester.trace.raft_exchanges import Append
+from tester.trace.run_elements import Note
 
 __all__ = ["add_earlier_events"]
 

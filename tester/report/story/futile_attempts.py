@@ -10,15 +10,15 @@ from collections.abc import Iterable, Sequence
 from labrpc.base.code_rules import NO_DEADLOCK
 from labrpc.base.host_names import group_of, host_title, is_clerk
 from tester.base.text import seconds
-from tester.judge.trace.message_text import kind_of
-from tester.judge.trace.payload_decoding import err_of
-from tester.judge.trace.raft_exchanges import Append, Vote, exchange_of
-from tester.judge.trace.run_elements import RAFT, Message, RoleSpan
 from tester.report.story.draft import Draft
 from tester.report.story.events import Kind, StoryEvent
 from tester.report.story.labels import Detail, label
 from tester.report.story.wording import LATE_NS
 from tester.report.topics import NO_LEADER
+from tester.trace.message_text import kind_of
+from tester.trace.payload_decoding import err_of
+from tester.trace.raft_exchanges import Append, Vote, exchange_of
+from tester.trace.run_elements import RAFT, Message, RoleSpan
 
 __all__ = ["add_futile_attempts"]
 

@@ -11,13 +11,13 @@ from itertools import pairwise
 
 from labrpc.base.host_names import group_of, is_clerk
 from labrpc.virtual.held_threads import HELD_CALL_TAG, STALL_TAG
-from tester.judge.trace.faults import HOLD, PAUSE, POWER_LOSS, fault_of
-from tester.judge.trace.run_elements import Band, Call, Interval, Message
 from tester.report.causes.chain import Link
 from tester.report.causes.named_events import answerers, last_timeout, span_of
 from tester.report.story import wording
 from tester.report.story.draft import Draft
 from tester.report.story.events import Kind, StoryEvent, in_order
+from tester.trace.faults import HOLD, PAUSE, POWER_LOSS, fault_of
+from tester.trace.run_elements import Band, Call, Interval, Message
 
 __all__ = ["add_interventions", "add_release_of"]
 

@@ -8,10 +8,10 @@ from typing import Any, NamedTuple
 
 from labrpc.base.host_names import CLERKS
 from labrpc.wire.codec import Record
-from tester.judge.trace.message_text import field_text, fields_beside_the_label, kind_of, label_of
-from tester.judge.trace.payload_decoding import err_of
-from tester.judge.trace.raft_exchanges import METHODS, PRE_VOTE_FLAGS, Append, Snapshot, Vote, exchange_of, term_of
-from tester.judge.trace.run_elements import Message
+from tester.trace.message_text import field_text, fields_beside_the_label, kind_of, label_of
+from tester.trace.payload_decoding import err_of
+from tester.trace.raft_exchanges import METHODS, PRE_VOTE_FLAGS, Append, Snapshot, Vote, exchange_of, term_of
+from tester.trace.run_elements import Message
 
 __all__ = ["BRIEF", "Detail", "indices", "label", "set_fields"]
 

@@ -9,10 +9,10 @@ from typing import NamedTuple
 
 from labrpc.analysis.recording.recording import ServerState
 from labrpc.base.host_names import is_clerk
-from tester.judge.trace.faults import PAUSE, Blocks
-from tester.judge.trace.run_elements import RunTrace
 from tester.report.state.server_states import ServerStates, standing
 from tester.report.story.events import Kind, Lane, Shape, Story, StoryEvent, in_order
+from tester.trace.faults import PAUSE, Blocks
+from tester.trace.run_elements import RunTrace
 
 __all__ = ["LaneStates"]
 

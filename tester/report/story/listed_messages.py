@@ -9,13 +9,13 @@ from __future__ import annotations
 from collections.abc import Collection, Iterator
 
 from labrpc.base.host_names import group_of
-from tester.judge.trace.message_text import kind_of, loss_text, request_text, words
-from tester.judge.trace.packet_text import grpc_frame_of, packet_of, packet_sentence
-from tester.judge.trace.raft_exchanges import Append, Vote, exchange_of
-from tester.judge.trace.run_elements import RAFT, Message, RunTrace
 from tester.report.story import wording
 from tester.report.story.events import StoryEvent
 from tester.report.story.labels import Detail, label
+from tester.trace.message_text import kind_of, loss_text, request_text, words
+from tester.trace.packet_text import grpc_frame_of, packet_of, packet_sentence
+from tester.trace.raft_exchanges import Append, Vote, exchange_of
+from tester.trace.run_elements import RAFT, Message, RunTrace
 
 __all__ = ["listed_messages"]
 

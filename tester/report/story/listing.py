@@ -13,9 +13,6 @@ from collections.abc import Collection, Iterable, Iterator, Sequence
 from labrpc.base.host_names import host_order, is_clerk
 from labrpc.base.verdict import Verdict
 from tester.base.text import listed, seconds
-from tester.judge.trace.raft_exchanges import APPEND, INSTALL
-from tester.judge.trace.raft_run import MessageArrival
-from tester.judge.trace.run_elements import Call, Note, Progress, RoleSpan, RunTrace
 from tester.report.causes.lock_holds import Hold, holds_of
 from tester.report.state.server_states import ServerStates
 from tester.report.story import wording
@@ -24,6 +21,9 @@ from tester.report.story.labels import indices
 from tester.report.story.lanes import LaneStates
 from tester.report.story.listed_messages import listed_messages
 from tester.report.story.roles import RoleChange, role_changes_in
+from tester.trace.raft_exchanges import APPEND, INSTALL
+from tester.trace.raft_run import MessageArrival
+from tester.trace.run_elements import Call, Note, Progress, RoleSpan, RunTrace
 
 __all__ = ["LAST_EVENTS", "commits", "events_of", "listing_of", "role_changes"]
 

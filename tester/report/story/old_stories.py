@@ -4,11 +4,11 @@ from __future__ import annotations
 
 from msgspec.structs import replace
 
-from tester.judge.trace.run_elements import RunTrace
 from tester.report.story import wording
 from tester.report.story.events import Kind, Story
 from tester.report.story.lanes import LaneStates
 from tester.report.story.roles import shown_by_messages
+from tester.trace.run_elements import RunTrace
 
 __all__ = ["without_guesses"]
 

@@ -5,10 +5,10 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import NamedTuple
 
-from tester.judge.trace.raft_exchanges import pre_vote_term
-from tester.judge.trace.run_elements import Message, RoleSpan, RunTrace
 from tester.report.state.server_states import ServerStates, standing
 from tester.report.story.events import Kind, StoryEvent
+from tester.trace.raft_exchanges import pre_vote_term
+from tester.trace.run_elements import Message, RoleSpan, RunTrace
 
 __all__ = ["RoleChange", "role_changes_in", "shown_by_messages"]
 

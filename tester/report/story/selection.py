@@ -22,7 +22,6 @@ from tester.judge.data_races import NO_RACE
 from tester.judge.election_timers import TIMER_RESET
 from tester.judge.linearizability import rival_events
 from tester.judge.progress import LEADER_IN_TIME, SAME_TERM
-from tester.judge.trace.run_elements import Call, Note
 from tester.report.case import Case
 from tester.report.causes.find_causes import Causes
 from tester.report.causes.named_events import answerers, blamed_session
@@ -40,6 +39,7 @@ from tester.report.story.shown_calls import add_shown_calls
 from tester.report.story.subject_rows import add_subject
 from tester.report.subjects.choice import subject_of
 from tester.report.topics import STALLED
+from tester.trace.run_elements import Call, Note
 
 __all__ = ["story_of"]
 

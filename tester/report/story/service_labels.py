@@ -8,13 +8,13 @@ from __future__ import annotations
 from typing import Any
 
 from labrpc.wire.codec import EnumRecord
-from tester.judge.trace.message_text import field_text, words
-from tester.judge.trace.payload_decoding import err_of, member_name
-from tester.judge.trace.run_elements import Message
-from tester.judge.trace.shard_moves import move_of
 from tester.report.story.labels import label, set_fields
 from tester.report.subjects.configuration import configurations_in
 from tester.report.subjects.traffic import atoms_of, fields_in, is_id, name_of
+from tester.trace.message_text import field_text, words
+from tester.trace.payload_decoding import err_of, member_name
+from tester.trace.run_elements import Message
+from tester.trace.shard_moves import move_of
 
 __all__ = ["is_a_read", "service_label", "value_text"]
 

@@ -10,7 +10,6 @@ from collections.abc import Collection, Iterator
 from typing import NamedTuple
 
 from labrpc.base.host_names import is_clerk
-from tester.judge.trace.run_elements import Message, Note
 from tester.report.causes.chain import Link
 from tester.report.causes.find_causes import Causes
 from tester.report.story.draft import Draft
@@ -18,6 +17,7 @@ from tester.report.story.events import Kind, StoryEvent
 from tester.report.story.interventions import add_release_of
 from tester.report.story.labels import Detail, label
 from tester.report.story.wording import LATE_NS
+from tester.trace.run_elements import Message, Note
 
 __all__ = ["add_shown_calls"]
 

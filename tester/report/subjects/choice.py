@@ -9,7 +9,6 @@ from labrpc.base import code_rules
 from labrpc.base.host_names import group_of, is_clerk
 from tester.judge.graded_rules import JOB_ENDS
 from tester.judge.linearizability import rival_events
-from tester.judge.trace.run_elements import RAFT, STORE, Call
 from tester.report.case import Case
 from tester.report.subjects.configuration import Configuration
 from tester.report.subjects.file import File
@@ -18,6 +17,7 @@ from tester.report.subjects.shard import Shard
 from tester.report.subjects.subject import ServiceCase, Subject
 from tester.report.subjects.traffic import Exchange, atoms_of, deciding_exchange, exchanges_in
 from tester.report.subjects.transaction import Transaction
+from tester.trace.run_elements import RAFT, STORE, Call
 
 __all__ = ["subject_of"]
 

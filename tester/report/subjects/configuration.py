@@ -9,10 +9,10 @@ from functools import cached_property
 import labrpc
 from labrpc.base.host_names import host_title
 from tester.base.text import seconds
-from tester.judge.trace.message_text import words
 from tester.report.clues.clue import Clue
 from tester.report.subjects.subject import ServiceCase, Subject, Table
 from tester.report.subjects.traffic import Exchange
+from tester.trace.message_text import words
 
 __all__ = ["Configuration", "configurations_in", "is_stored"]
 

@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from labrpc.base.host_names import host_title
 from tester.base.text import seconds
-from tester.judge.trace.message_text import words
 from tester.report.clues.clue import Clue
 from tester.report.subjects.subject import ServiceCase, Subject, Table
 from tester.report.subjects.traffic import Exchange
+from tester.trace.message_text import words
 
 __all__ = ["Key", "Lock"]
 

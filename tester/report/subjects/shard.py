@@ -7,11 +7,11 @@ from functools import cached_property
 from labrpc.base.host_names import host_title
 from tester.base.text import seconds
 from tester.judge.linearizability import LINEARIZABLE
-from tester.judge.trace.shard_moves import DELETE, FREEZE, INSTALL
 from tester.report.clues.clue import Clue
 from tester.report.subjects.configuration import configurations_in, is_stored
 from tester.report.subjects.subject import ServiceCase, Subject, Table
 from tester.report.subjects.traffic import Exchange
+from tester.trace.shard_moves import DELETE, FREEZE, INSTALL
 
 __all__ = ["DONE", "Shard"]
 

@@ -8,10 +8,10 @@ from functools import cached_property
 from typing import NamedTuple
 
 from labrpc.base.verdict import Verdict
-from tester.judge.trace.run_elements import Call, RunTrace
 from tester.report.clues.clue import Clue
 from tester.report.subjects.traffic import Exchange, without_leader_search
 from tester.report.topics import topic_of
+from tester.trace.run_elements import Call, RunTrace
 
 __all__ = ["ServiceCase", "Subject", "Table"]
 

@@ -11,9 +11,9 @@ from typing import Any
 
 from labrpc.base.host_names import group_of, is_clerk
 from labrpc.wire.codec import Record
-from tester.judge.trace.payload_decoding import err_of
-from tester.judge.trace.run_elements import RAFT, STORE, Call, Message, RunTrace
-from tester.judge.trace.shard_moves import Move, move_of
+from tester.trace.payload_decoding import err_of
+from tester.trace.run_elements import RAFT, STORE, Call, Message, RunTrace
+from tester.trace.shard_moves import Move, move_of
 
 __all__ = [
     "Exchange",

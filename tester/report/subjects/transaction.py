@@ -7,11 +7,11 @@ from functools import cached_property
 from labrpc import shard_of
 from labrpc.base.host_names import host_title
 from tester.base.text import seconds
-from tester.judge.trace.message_text import words
-from tester.judge.trace.run_elements import Call
 from tester.report.clues.clue import Clue
 from tester.report.subjects.subject import ServiceCase, Subject, Table
 from tester.report.subjects.traffic import Exchange, atoms_of, deciding_exchange, is_id
+from tester.trace.message_text import words
+from tester.trace.run_elements import Call
 
 __all__ = ["Transaction"]
 

@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 from labrpc.wire.journal import Booted, Controlled, Delivered, Returned
-from tester.judge.trace.source_lines import SourceLines
 from tester.report.causes.chain import Link
 from tester.report.story.events import Kind
+from tester.trace.source_lines import SourceLines
 from tests.harness.audit.checks import Audit, Check
 from tests.harness.audit.failures import Failure
 

@@ -8,10 +8,10 @@ from labrpc.wire.journal import Booted, Saved, Saving, Stopped
 from tester.clusters.clerks import RIGHT_RESULT
 from tester.judge.election_timers import TIMER_RESET
 from tester.judge.elections import MAJORITY
-from tester.judge.trace.journal_reader import read
 from tester.judge.up_to_date import OFFERS_ITS_LOG
 from tester.report.case import Case
 from tester.report.clues.find_clues import clues_of
+from tester.trace.journal_reader import read
 from tests.harness.audit.checks import Audit, Check
 from tests.harness.audit.doctored_verdicts import swapped
 from tests.harness.audit.sentences import Sentence

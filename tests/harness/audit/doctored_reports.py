@@ -15,7 +15,7 @@ from msgspec.structs import replace
 from rich.text import Text
 
 from labrpc.analysis.recording.recording import Log
-from tester.report.failures.report import Report
+from tester.report.compose.report import Report
 from tester.report.story.events import Kind, Shape, StoryEvent
 from tests.harness.audit import whole_report
 from tests.harness.audit.checks import Audit, Check

@@ -16,9 +16,9 @@ from tester.engine.attempt import Attempt, attempt
 from tester.engine.changed_commands import blame_changed_command
 from tester.engine.graded import GradedTest, graded_test
 from tester.engine.risks import assess_risk
-from tester.report.failures.evidence import Evidence
-from tester.report.failures.report import Report
-from tester.report.failures.second_run import SecondRun, second_run
+from tester.report.compose.evidence import Evidence
+from tester.report.compose.report import Report
+from tester.report.compose.second_run import SecondRun, second_run
 from tests.harness.audit.deeds import Deeds
 from tests.harness.audit.witness import Witness, watching
 from tests.harness.conftest import ROOT

@@ -8,7 +8,7 @@ from functools import partial
 import pytest
 
 from benchmarks.mutant_reports import catches
-from tester.instructor import mutants
+from tester.instructor.samples import mutants
 from tests.harness.audit import whole_report
 from tests.harness.audit.__main__ import _piece, show
 from tests.harness.audit.checks import Audit, Check

@@ -6,10 +6,10 @@ import pytest
 
 from labrpc.analysis.recording.host import Recorder
 from tester.report.clues.clue import Clue
-from tester.report.failures import report
+from tester.report.compose import report
+from tester.report.drawings.pictures import logs
 from tester.report.story.events import Kind, Shape
 from tester.report.story.lanes import LaneStates
-from tester.report.timeline.pictures import logs
 from tests.harness.audit.checks import Check
 from tests.harness.audit.whole_report import audit_mutant
 

@@ -14,7 +14,7 @@ from labrpc.base.verdict import ASSERTION, RULES
 from tester.clusters.clerks import Clerk
 from tester.clusters.shard_cluster import ShardCluster
 from tester.engine.graded import GradedTest, graded_test
-from tester.report.failures.report import Report
+from tester.report.compose.report import Report
 from tests.harness.audit import named_events
 from tests.harness.audit.checks import Audit
 from tests.harness.audit.failures import failed_run

@@ -3,7 +3,7 @@
 import pytest
 
 from benchmarks.mutant_reports import Measured, comparison, measure
-from tester.instructor import mutants
+from tester.instructor.samples import mutants
 from tests.harness.conftest import ROOT
 from tests.harness.verdicts import golden
 from tests.tools.matrix.report_figures import faulty_lines

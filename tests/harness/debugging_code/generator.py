@@ -9,7 +9,7 @@ import ast
 import re
 from pathlib import Path
 
-from labrpc.hosts.code.local_flow import blocks_of, statements_in
+from labrpc.compiler.local_flow import blocks_of, statements_in
 
 
 def _read_snippets():

@@ -9,11 +9,11 @@ import pytest
 from tester.clusters.run import Options
 from tester.engine.attempt import execute
 from tester.engine.run_spec import RunSpec
-from tester.report.failures.evidence import Evidence
-from tester.report.failures.report import Report
-from tester.report.failures.report_page import report_page
-from tester.report.failures.second_run import second_run
-from tester.report.failures.short_report import short_report
+from tester.report.compose.evidence import Evidence
+from tester.report.compose.report import Report
+from tester.report.compose.report_page import report_page
+from tester.report.compose.second_run import second_run
+from tester.report.compose.short_report import short_report
 from tests.harness.conftest import ROOT
 from tests.harness.debugging_code.generator import SNIPPETS, on_fewer_lines, with_snippets
 from tests.harness.report_reading import code_section

@@ -9,9 +9,9 @@ from pathlib import Path
 
 import pytest
 
-from tester.course.rules.course_file import load_course
+from tester.course.settings.course_file import load_course
 from tester.instructor.autograders.gradescope_zip import AutograderSettings, autograder_zip
-from tester.instructor.printing.pages import Pages
+from tester.instructor.release.handouts.pages import Pages
 from tester.parts import LAB_PARTS
 from tests.harness.docs.answers import ANSWERS, answers_in, files_with_answers, plain, questions_in
 from tests.harness.docs.documents import DOCS, ROOT

@@ -10,9 +10,9 @@ from typing import NamedTuple
 
 import pytest
 
-from tester.course.rules.grading_options import graded_here
-from tester.instructor import correct_designs
-from tester.instructor.planted_changes import ChangedSolution, Replacement
+from tester.course.settings.grading_options import graded_here
+from tester.instructor.samples import correct_designs
+from tester.instructor.samples.planted_changes import ChangedSolution, Replacement
 from tests.harness.conftest import ROOT
 from tests.harness.solutions import attempt, plant, plant_mutant
 from tests.safe_changes.of_shardkv import SHARDS

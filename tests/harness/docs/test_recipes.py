@@ -8,8 +8,8 @@ from typing import NamedTuple
 
 import pytest
 
-from tester.course.rules.grading_options import graded_here
-from tester.instructor import correct_designs
+from tester.course.settings.grading_options import graded_here
+from tester.instructor.samples import correct_designs
 from tests.harness.docs.documents import DOCS, ROOT, blocks_of
 from tests.harness.solutions import attempt, plant
 

@@ -37,7 +37,7 @@ _COMMENT = re.compile(r"\S <!-- rules: ([^>]+?) -->\Z")
 def declared_rules() -> dict[str, Rule]:
     """Returns the rules on the page of rules by the names of their constants, except those of the ungraded tools."""
     sections = RULES_PAGE["SECTIONS"]
-    modules = [name for names in sections.values() for name in names if not name.startswith("tester.tools.")]
+    modules = [name for names in sections.values() for name in names if not name.startswith("tester.commands.")]
     found = (item for module in modules for item in vars(importlib.import_module(module)).items())
     return {name: rule for name, rule in found if isinstance(rule, Rule)}
 

@@ -8,7 +8,7 @@ from types import ModuleType
 import pytest
 
 from tester.clusters.shard_cluster import ShardCluster
-from tester.tools.play.story import Story
+from tester.engine.plays.story import Story
 from tests.harness.docs.test_site import FIGURES, script
 
 

@@ -20,8 +20,8 @@ import psutil
 import pytest
 from typer.testing import CliRunner
 
-from kvraft.cli import make_app
 from kvraft.service import Client, Listener, Node, Server, Settings
+from kvraft.service.cli import make_app
 from kvraft.service.client.background_loop import background_loop
 from kvraft.service.client.route import MOST_PATIENCE_SECONDS
 from kvraft.service.consensus.event_raft import EventRaft

@@ -23,7 +23,7 @@ from tester.clusters.service_cluster import KVCluster, ReplicatedKVCluster, RSMC
 from tester.judge.clerk_rules import CERTAIN_VERSION, JUSTIFIED_MAYBE, ONE_HOLDER, TOLD_RESULT
 from tester.judge.graded_rules import FAST_PUTS, RIGHT_COUNT
 from tester.judge.linearizability import LINEARIZABLE
-from tester.judge.trace.journal_reader import read
+from tester.trace.journal_reader import read
 from tests.harness.solutions import attempt, changed_reference, plant_mutant
 from tests.harness.verdicts import assert_breaks, breaks, golden, golden_error
 

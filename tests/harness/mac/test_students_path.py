@@ -10,7 +10,7 @@ from pathlib import Path
 
 import pytest
 
-from labrpc.hosts.sandbox.confinement import CPU_SECONDS
+from labrpc.sandbox.confinement import CPU_SECONDS
 from tester.clusters.run import Options, Run
 from tester.engine.attempt import attempt
 from tester.engine.graded import graded_test
@@ -55,7 +55,7 @@ def test_a_student_gets_from_a_new_lab_past_a_failure_to_all_points(mac, tmp_pat
 
 CONFINED = """
 import json, os, resource
-from labrpc.hosts.sandbox.confinement import Confinement
+from labrpc.sandbox.confinement import Confinement
 
 confinement, (other, keep), ranges = Confinement("no bubblewrap"), os.pipe(), []
 os.dup2(other, 200)

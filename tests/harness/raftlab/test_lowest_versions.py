@@ -40,10 +40,10 @@ WITH_EXTRAS = [f"--extra={extra}" for extra in FOR_USERS]
 TESTS_OF_EXTRAS = [
     "tests/harness/kvraft/service/metrics/test_metrics.py",
     "tests/harness/kvraft/service/test_proto.py::test_health_and_reflection",
-    "tests/harness/tester/instructor/intake/test_lists.py",
-    "tests/harness/tester/instructor/lists/test_cells.py",
+    "tests/harness/tester/instructor/roster/downloads/test_lists.py",
+    "tests/harness/tester/instructor/spreadsheets/test_cells.py",
     "tests/harness/tester/instructor/results/test_results.py",
-    "tests/harness/tester/instructor/test_dask.py::test_a_cluster_finds_what_this_machine_finds_also_when_a_worker_is_killed",
+    "tests/harness/tester/instructor/grade/test_dask.py::test_a_cluster_finds_what_this_machine_finds_also_when_a_worker_is_killed",
 ]
 """These use the packages of `grade` and `service` that no smoke test uses."""
 
@@ -173,6 +173,8 @@ def test_the_tests_of_the_extras_pass(lowest, tmp_path):
 
 
 def test_the_site_and_a_handout_are_built(lowest, tmp_path):
-    pdf = "tests/harness/tester/instructor/printing/test_handouts.py::test_a_handout_is_a_pdf_on_the_chosen_paper"
+    pdf = (
+        "tests/harness/tester/instructor/release/handouts/test_handouts.py::test_a_handout_is_a_pdf_on_the_chosen_paper"
+    )
     site = "tests/harness/docs/test_site.py::test_the_site_is_made_without_a_warning_and_all_its_links_lead_somewhere"
     run_own_tests(lowest, tmp_path, pdf, site)

@@ -14,23 +14,23 @@ from kvraft.service.consensus.log_store import Change
 from kvraft.service.node.operations import LoggedOperation
 from kvraft.service.node.seen import Record
 from labrpc.analysis.recording.recording import Recording
+from labrpc.analysis.replay.recorded_inbox import Born, Ended, InboxHead, Stepped
 from labrpc.base.verdict import Verdict
-from labrpc.virtual.recorded_inbox import Born, Ended, InboxHead, Stepped
 from labrpc.wire.journal import Event
 from tester.base import course_parts
-from tester.course.rules import instructor_table
-from tester.course.rules.arrival import Arrival
-from tester.course.rules.course_rules import LateRule, TestRule
-from tester.course.runs.scores import Scale
+from tester.course.grading.scores import Scale
+from tester.course.settings import instructor_table
+from tester.course.settings.arrival import Arrival
+from tester.course.settings.course_rules import LateRule, TestRule
+from tester.engine.shrinking import shrunk_run_file
 from tester.engine.status import Status
 from tester.histories.history_file import Line
-from tester.instructor.results.written_grades import Written
-from tester.instructor.term.facts import Exceptions, Shown
-from tester.instructor.term.roster import Roster
-from tester.instructor.term.todays_rules import CourseFile
-from tester.report.failures.folder import Failure
-from tester.report.timeline.page_cause import PageCause
-from tester.tools.shrink import shrunk_run_file
+from tester.instructor.gradebook.written_grades import Written
+from tester.instructor.roster.facts import Exceptions, Shown
+from tester.instructor.roster.roster import Roster
+from tester.instructor.roster.todays_rules import CourseFile
+from tester.report.drawings.page_cause import PageCause
+from tester.report.saved.folder import Failure
 
 _STORED_TYPES = {
     "cause.json": PageCause,

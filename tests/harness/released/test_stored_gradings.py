@@ -17,19 +17,19 @@ from rich.console import Console
 
 from labrpc.errors import UsageError
 from tester.base.course_parts import active_course
-from tester.course.rules.course_file import NO_COURSE
-from tester.course.rules.course_rules import LateRule, rules_of
-from tester.course.runs.grades_database import Store
-from tester.course.runs.scores import PartScore, SubmissionScore
+from tester.course.grading.grades_database import Store
+from tester.course.grading.scores import PartScore, SubmissionScore
+from tester.course.settings.course_file import NO_COURSE
+from tester.course.settings.course_rules import LateRule, rules_of
 from tester.course.submission.submission import Submission
-from tester.instructor.course_secret import guard_secret
+from tester.instructor.course_folder.course_secret import guard_secret
+from tester.instructor.course_folder.stored_runs import GRADED_POLICIES, with_stored_runs
+from tester.instructor.gradebook.written_grades import Cell, Held, WrittenGrades, is_written_file
 from tester.instructor.results.results_folder import is_edited
-from tester.instructor.results.written_grades import Cell, Held, WrittenGrades, is_written_file
-from tester.instructor.stored_runs import GRADED_POLICIES, with_stored_runs
-from tester.instructor.term.changed_tests import outdated_results
-from tester.instructor.term.facts import Facts, stored_course
-from tester.instructor.term.migrate import open_store
-from tester.instructor.term.todays_rules import CourseFile, _stamps
+from tester.instructor.roster.changed_tests import outdated_results
+from tester.instructor.roster.facts import Facts, stored_course
+from tester.instructor.roster.migrate import open_store
+from tester.instructor.roster.todays_rules import CourseFile, _stamps
 from tests.harness.courses import rules_in
 from tests.harness.own_pytest import run_tester
 from tests.harness.released.releases import assert_contains, hand_ins_of, rows_of, unpack
@@ -234,7 +234,7 @@ def test_a_term_remembers_its_upload_and_does_not_undo_a_grade_that_was_edited_s
 
 @pytest.mark.parametrize(("version", "warnings"), [("cb2869c80dc62e1f1ce2d5afb073eb85", 0), ("another", 1)])
 def test_a_term_remembers_the_version_of_its_tests(enter, monkeypatch, version, warnings):
-    monkeypatch.setattr("tester.instructor.term.changed_tests._version", lambda part: [version])
+    monkeypatch.setattr("tester.instructor.roster.changed_tests._version", lambda part: [version])
     with open_store(enter("0.6.0/term")) as store:
         scores = [SubmissionScore((PartScore("2A", (), work, LateRule()),)) for work in store.submissions()]
         assert len(outdated_results(store, ["2A"], scores)) == warnings
@@ -305,7 +305,7 @@ def test_a_term_tells_its_upload_from_an_export(enter):
 def test_a_term_remembers_the_content_of_its_tests(enter, monkeypatch, added, warnings):
     grades, tests = enter("0.7.0/term"), Path("../lab/tests/labs/test_2a_election.py").resolve()
     tests.write_bytes(tests.read_bytes() + added.encode())
-    monkeypatch.setattr("tester.instructor.term.changed_tests._test_files", lambda part: {tests})
+    monkeypatch.setattr("tester.instructor.roster.changed_tests._test_files", lambda part: {tests})
     with open_store(grades) as store:
         scores = [SubmissionScore((PartScore("2A", (), work, LateRule()),)) for work in store.submissions()]
         assert len(outdated_results(store, ["2A"], scores)) == warnings

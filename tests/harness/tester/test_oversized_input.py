@@ -15,15 +15,15 @@ from labrpc.errors import UsageError
 from labrpc.wire import socket_messages
 from labrpc.wire.journal import Journal
 from tester.base.course_parts import read_course
-from tester.course.rules.seeds import read_secret
+from tester.course.settings.seeds import read_secret
 from tester.course.submission import folders_and_archives
 from tester.course.submission.folders_and_archives import Refused, ZipSource, archive_source
 from tester.course.submission.limited_process import apart
 from tester.course.update.marker import marker_in
-from tester.instructor.lists import list_limits, workbook
-from tester.instructor.lists.spreadsheet import read_table
-from tester.instructor.lists.workbook import read_workbook
 from tester.instructor.platforms.canvas import read_submissions
+from tester.instructor.spreadsheets import list_limits, workbook
+from tester.instructor.spreadsheets.spreadsheet import read_table
+from tester.instructor.spreadsheets.workbook import read_workbook
 
 METHODS = pytest.mark.parametrize("method", [zipfile.ZIP_BZIP2, zipfile.ZIP_LZMA], ids=["bzip2", "LZMA"])
 CAP = 24 << 20

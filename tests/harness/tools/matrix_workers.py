@@ -9,7 +9,7 @@ from typing import Any
 
 import pytest
 
-from tester.course.runs.jobs_and_outcomes import Task
+from tester.course.grading.jobs_and_outcomes import Task
 from tester.engine.result import Result
 from tests.tools.matrix import run_missing, worker
 

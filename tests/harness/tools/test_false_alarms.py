@@ -16,8 +16,8 @@ from typer.testing import Result as CommandResult
 from labrpc.errors import UsageError
 from tester.engine.graded import graded_tests
 from tester.engine.result import Result
-from tester.instructor import correct_designs
-from tester.instructor.correct_designs import Variant
+from tester.instructor.samples import correct_designs
+from tester.instructor.samples.correct_designs import Variant
 from tester.judge.elections import ONE_VOTE
 from tests.harness.conftest import ROOT
 from tests.harness.tools.matrix_workers import answer_with, run_in_process

@@ -10,7 +10,7 @@ import pytest
 from typer.testing import CliRunner, Result
 
 from labrpc.errors import UsageError
-from tester.instructor import mutants
+from tester.instructor.samples import mutants
 from tests.harness.conftest import ROOT
 from tests.harness.solutions import attempt, plant_mutant
 from tests.tools.gallery import make_gallery

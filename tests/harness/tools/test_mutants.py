@@ -24,7 +24,7 @@ from tester.engine import code_fingerprint, interrupts, progress_line
 from tester.engine.deciding_code import Source, own_sources
 from tester.engine.graded import graded_tests
 from tester.engine.result import Result
-from tester.instructor import mutants
+from tester.instructor.samples import mutants
 from tester.parts import PARTS
 from tests.harness.conftest import ROOT
 from tests.harness.solutions import plant_mutant

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from tester.instructor.planted_changes import ChangedSolution, Replacement
+from tester.instructor.samples.planted_changes import ChangedSolution, Replacement
 from tests.tools.matrix.report_figures import ReportFigures, ReportSummary, faulty_lines, figures_of
 
 FILE = "raft/raft.py"

@@ -16,16 +16,16 @@ from labrpc.errors import CodeFault, StuckServer, UsageError
 from tester.clusters.run import Options, Run
 from tester.engine.attempt import Attempt, attempt
 from tester.engine.graded import GradedTest, graded_test
-from tester.instructor.mutants import Mutant
-from tester.report.failures.evidence import Evidence
-from tester.report.failures.report import Report
-from tester.report.failures.second_run import second_run
-from tester.report.timeline.decisions_in_words import Sentence, describe, remaining_text
-from tester.report.timeline.pictures.picture import Picture
-from tester.report.timeline.sequence_diagram import diagram_lines
-from tester.tools.shrink.delta_debugging import parse_budget
-from tester.tools.shrink.run import shrink_run
-from tester.tools.shrink.shrunk_run_file import ShrunkRun
+from tester.engine.shrinking.delta_debugging import parse_budget
+from tester.engine.shrinking.run import shrink_run
+from tester.engine.shrinking.shrunk_run_file import ShrunkRun
+from tester.instructor.samples.mutants import Mutant
+from tester.report.compose.evidence import Evidence
+from tester.report.compose.report import Report
+from tester.report.compose.second_run import second_run
+from tester.report.drawings.decisions_in_words import Sentence, describe, remaining_text
+from tester.report.drawings.pictures.picture import Picture
+from tester.report.drawings.sequence_diagram import diagram_lines
 from tests.tools.first import first
 from tests.tools.gallery.entries import GalleryEntry
 

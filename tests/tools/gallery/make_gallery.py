@@ -15,10 +15,10 @@ from rich.console import Console
 from labrpc.errors import HarnessError, UsageError
 from tester.course.commands import on_os_error, say
 from tester.engine.progress_line import ProgressLine
-from tester.instructor import mutants
-from tester.instructor.mutants import Mutant
-from tester.tools.shrink.run import CannotShrink
-from tester.tools.shrink.shrunk_run_file import ShrunkRun
+from tester.engine.shrinking.run import CannotShrink
+from tester.engine.shrinking.shrunk_run_file import ShrunkRun
+from tester.instructor.samples import mutants
+from tester.instructor.samples.mutants import Mutant
 from tests.tools.gallery.entries import GalleryEntry, chosen, load_entries
 from tests.tools.gallery.exhibit import Exhibit, Progress, catch, replay
 from tests.tools.gallery.pages import INDEX, index, pages

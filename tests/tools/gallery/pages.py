@@ -6,8 +6,8 @@ import re
 import textwrap
 from collections.abc import Sequence
 
-from tester.instructor.mutants import Mutant
-from tester.report.failures.report_sections import title_line
+from tester.instructor.samples.mutants import Mutant
+from tester.report.compose.report_sections import title_line
 from tests.tools.gallery.exhibit import WIDTH, Exhibit
 from tests.tools.markdown import escaped
 from tests.tools.terminal_svg import svg

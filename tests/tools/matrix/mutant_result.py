@@ -10,7 +10,7 @@ from msgspec import to_builtins
 
 from labrpc.base.verdict import Verdict
 from tester.clusters.run import Options
-from tester.instructor.mutants import Mutant
+from tester.instructor.samples.mutants import Mutant
 from tests.tools.matrix.kept_results import Known, StoredRun
 from tests.tools.matrix.planned_runs import PlannedRuns
 from tests.tools.matrix.report_figures import ReportFigures

@@ -13,7 +13,7 @@ from tester.clusters.run import Options
 from tester.engine import code_fingerprint as fingerprint
 from tester.engine.deciding_code import modules_named, parse
 from tester.engine.graded import graded_parts, graded_tests
-from tester.instructor.planted_changes import Planted
+from tester.instructor.samples.planted_changes import Planted
 from tests.tools.matrix.kept_results import Known, StoredRun, Subject
 
 __all__ = ["WORKER", "Group", "PlannedRuns", "key_of", "keys_of_tests", "order", "worker_imports"]

@@ -22,9 +22,9 @@ from msgspec import Struct
 
 from tester.engine.graded import GradedTest
 from tester.engine.pytest_command import start_pytest
-from tester.instructor.planted_changes import ChangedSolution
-from tester.judge.trace.source_lines import SourceLines
-from tester.report.failures.report_sections import height
+from tester.instructor.samples.planted_changes import ChangedSolution
+from tester.report.compose.report_sections import height
+from tester.trace.source_lines import SourceLines
 
 __all__ = ["COLUMNS", "FaultyLines", "ReportFigures", "ReportSummary", "faulty_lines", "figures_of", "printed_report"]
 

@@ -19,8 +19,8 @@ from rich.console import Console
 
 from labrpc.errors import HarnessError, UsageError
 from tester.course.commands import say, say_stopped
-from tester.course.runs.jobs_and_outcomes import Job
-from tester.course.runs.worker_pool import Limits, LocalPool, Lost, Task, Worker
+from tester.course.grading.jobs_and_outcomes import Job
+from tester.course.grading.worker_pool import Limits, LocalPool, Lost, Task, Worker
 from tester.engine import code_fingerprint as fingerprint
 from tester.engine.progress_line import ProgressLine
 from tests.tools.matrix.kept_results import Known, Results, StoredRun

@@ -1,6 +1,6 @@
 """The worker process that runs tests on the project's own solutions: the mutants and the correct solutions.
 
-It accepts the same tasks as `tester.course.runs.worker`, but runs servers as threads of this process, without a
+It accepts the same tasks as `tester.course.grading.worker`, but runs servers as threads of this process, without a
 sandbox. That takes less CPU time, and it is safe because these solutions are trusted.
 """
 
@@ -9,8 +9,8 @@ from __future__ import annotations
 from pathlib import Path
 
 from tester.clusters.run import Options
-from tester.course.runs.jobs_and_outcomes import Task
-from tester.course.runs.worker import run_worker
+from tester.course.grading.jobs_and_outcomes import Task
+from tester.course.grading.worker import run_worker
 from tester.engine.attempt import execute
 from tester.engine.result import Result
 from tester.engine.run_spec import RunSpec

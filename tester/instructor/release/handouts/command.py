@@ -14,19 +14,19 @@ from rich.console import Console
 from labrpc.errors import UsageError
 from tester.base.material import place_of, reference_root
 from tester.course.commands import on_os_error, say, warn
-from tester.course.rules.course_file import NO_COURSE, Course
-from tester.course.rules.instructor_table import PAPERS
-from tester.course.rules.runs_sentence import runs_sentence
+from tester.course.settings.course_file import NO_COURSE, Course
+from tester.course.settings.instructor_table import PAPERS
+from tester.course.settings.runs_sentence import runs_sentence
 from tester.course.update.marker import marker_in
 from tester.course.update.student_tree import last_marker
-from tester.instructor.course_defaults import with_course_defaults
-from tester.instructor.course_stamp import Stamp, check_owner, stamp_of
-from tester.instructor.printing.pages import ATTACHMENTS, GENERATOR, Pages, name_of, place_on_site
-from tester.instructor.printing.pdf_files import pdf_files, weasy_printer
+from tester.instructor.course_folder.course_defaults import with_course_defaults
+from tester.instructor.course_folder.course_stamp import Stamp, check_owner, stamp_of
 from tester.instructor.release.build_release import unpacked_release
 from tester.instructor.release.course_pages import course_pages
 from tester.instructor.release.folder_changes import changes_in
 from tester.instructor.release.handout_headers import HANDOUTS, announced_rules, handout_of
+from tester.instructor.release.handouts.pages import ATTACHMENTS, GENERATOR, Pages, name_of, place_on_site
+from tester.instructor.release.handouts.pdf_files import pdf_files, weasy_printer
 from tester.instructor.release.own_files import check_own_files, list_own_files
 from tester.instructor.release.page_checks import leaks_in_pages
 from tester.instructor.release.private_texts import ANSWERS

@@ -23,8 +23,8 @@ from pygments.formatters import HtmlFormatter
 from pygments.lexers import get_lexer_by_name
 from pygments.util import ClassNotFound
 
-from tester.instructor.printing.menu import GUIDE, THE_PARTS, students_menu
 from tester.instructor.release.handout_headers import HANDOUTS, handout_of, title_of
+from tester.instructor.release.handouts.menu import GUIDE, THE_PARTS, students_menu
 from tester.instructor.release.page_links import WEB_ADDRESS, target_of
 from tester.instructor.release.schedule import Assignment
 from tester.parts import PARTS

@@ -8,7 +8,7 @@ from collections.abc import Callable, Sequence
 from typing import NamedTuple
 
 from labrpc.errors import UsageError
-from tester.instructor.printing.pages import Pages, name_of
+from tester.instructor.release.handouts.pages import Pages, name_of
 
 __all__ = ["Printer", "Printout", "pdf_files", "weasy_printer"]
 

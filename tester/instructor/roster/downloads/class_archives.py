@@ -24,7 +24,7 @@ from tester.course.submission.folders_and_archives import (
 )
 from tester.course.submission.graded_files import checked, is_passed_over, plain_path
 from tester.course.submission.submission_names import PACKAGES
-from tester.instructor.intake.download_names import is_download
+from tester.instructor.roster.downloads.download_names import is_download
 
 __all__ = ["ClassArchive"]
 

@@ -11,10 +11,10 @@ from dataclasses import dataclass
 
 from tester.course.submission.folders_and_archives import plain_name
 from tester.course.submission.submission_names import alike, safe_name
-from tester.instructor.intake.download_names import owners_in
-from tester.instructor.intake.one_for_each_student import Taken
 from tester.instructor.platforms import canvas, moodle
 from tester.instructor.platforms.owner import Owner
+from tester.instructor.roster.downloads.download_names import owners_in
+from tester.instructor.roster.downloads.one_for_each_student import Taken
 
 __all__ = ["CANVAS", "STEPS", "Id", "Identity", "Spelling", "identity_of", "owner_of", "spellings", "team_spelling"]
 

@@ -17,12 +17,12 @@ from typing import NamedTuple
 from labrpc.errors import UsageError
 from tester.base.course_table import in_zone
 from tester.base.text import some
-from tester.course.rules.arrival import Arrival
-from tester.course.rules.course_rules import Rules
-from tester.course.rules.days_late import DAY_S, days_between, days_in, depends_on_zone
-from tester.instructor.intake.students_in_list import EXPORTED, TEAM, WHO, name_in
-from tester.instructor.lists.spreadsheet import SheetRow, Table, read_table
+from tester.course.settings.arrival import Arrival
+from tester.course.settings.course_rules import Rules
+from tester.course.settings.days_late import DAY_S, days_between, days_in, depends_on_zone
 from tester.instructor.platforms import canvas, gradescope, moodle
+from tester.instructor.roster.downloads.students_in_list import EXPORTED, TEAM, WHO, name_in
+from tester.instructor.spreadsheets.spreadsheet import SheetRow, Table, read_table
 
 __all__ = ["EXTENSION", "LateList", "due_of", "extension_in", "has_no_submission", "read_late_list", "remarks"]
 

@@ -2,7 +2,7 @@
 
     PATH or PATH@REV --find--> submissions --read, each in its own process--> one Submission or Refusal for each student
 
-A course system's download can be read as it is; `tester.instructor.intake.download_names` recognises its file names.
+A course system's download can be read as it is; `download_names` recognises its file names.
 A submission that cannot be graded is refused with a reason, and does not stop the others.
 """
 
@@ -19,7 +19,7 @@ from typing import IO, Any
 from labrpc.errors import UsageError
 from tester.base.text import some
 from tester.course.commands import on_os_error
-from tester.course.runs.grades_database import FILE as GRADES
+from tester.course.grading.grades_database import FILE as GRADES
 from tester.course.submission.folders_and_archives import (
     Refused,
     SubmissionSource,
@@ -49,12 +49,12 @@ from tester.course.submission.skeleton import skeleton
 from tester.course.submission.submission import Refusal, Submission
 from tester.course.submission.submission_names import PACKAGES, folder_list, readable
 from tester.course.submission.untidy_work import BUNDLE
-from tester.instructor.intake.class_archives import ClassArchive
-from tester.instructor.intake.download_names import is_download, owners_in
-from tester.instructor.intake.one_for_each_student import Taken, one_for_each_student
-from tester.instructor.intake.upload_hash import upload_hash
 from tester.instructor.platforms.gradescope import METADATA, submitters_in
 from tester.instructor.platforms.owner import Owner
+from tester.instructor.roster.downloads.class_archives import ClassArchive
+from tester.instructor.roster.downloads.download_names import is_download, owners_in
+from tester.instructor.roster.downloads.one_for_each_student import Taken, one_for_each_student
+from tester.instructor.roster.downloads.upload_hash import upload_hash
 from tester.parts import packages_of
 
 __all__ = [

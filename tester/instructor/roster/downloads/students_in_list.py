@@ -9,11 +9,11 @@ from pathlib import Path
 
 from labrpc.errors import UsageError
 from tester.course.submission.submission_names import alike
-from tester.instructor.intake.identity import CANVAS, Id, Identity
-from tester.instructor.lists.safe_text import plain
-from tester.instructor.lists.spreadsheet import SheetRow, read_table
 from tester.instructor.platforms import canvas, github, gradescope, moodle
 from tester.instructor.platforms.classroom50 import ROSTER, ids_in_roster, names_in_roster
+from tester.instructor.roster.downloads.identity import CANVAS, Id, Identity
+from tester.instructor.spreadsheets.safe_text import plain
+from tester.instructor.spreadsheets.spreadsheet import SheetRow, read_table
 
 __all__ = [
     "EXPORTED",

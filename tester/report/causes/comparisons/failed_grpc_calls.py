@@ -7,9 +7,9 @@ from labrpc.base.host_names import host_title
 from labrpc.base.verdict import Verdict
 from labrpc.wire.grpc_frames import NOTE_TAG, Code
 from tester.base.text import seconds
-from tester.judge.trace.message_text import request_text, words
-from tester.judge.trace.run_elements import GRPC, Message, Note, RunTrace
 from tester.report.causes.chain import Finding
+from tester.trace.message_text import request_text, words
+from tester.trace.run_elements import GRPC, Message, Note, RunTrace
 
 __all__ = ["failed_grpc_call"]
 

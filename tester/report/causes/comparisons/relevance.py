@@ -5,7 +5,7 @@ from __future__ import annotations
 from labrpc.analysis.recording.recording import Origin
 from labrpc.base.verdict import Verdict
 from tester.judge.linearizability import time_of_failure
-from tester.judge.trace.run_elements import RunTrace
+from tester.trace.run_elements import RunTrace
 
 __all__ = ["can_explain"]
 

@@ -9,7 +9,7 @@ import ast
 import re
 from collections.abc import Collection, Iterator, Mapping
 
-from tester.judge.trace.source_lines import SourceLines, parsed
+from tester.trace.source_lines import SourceLines, parsed
 
 __all__ = ["SourceFacts", "attribute_of"]
 

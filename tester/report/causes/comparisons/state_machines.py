@@ -17,13 +17,13 @@ from labrpc.analysis.recording.machine_states import MachineState, MachineStates
 from labrpc.analysis.recording.recording import Change, Origin
 from labrpc.base.host_names import host_title
 from tester.base.text import seconds
-from tester.judge.trace.run_elements import RunTrace
 from tester.report.case import Case
 from tester.report.causes.chain import Finding
 from tester.report.causes.comparisons.differences import difference
 from tester.report.causes.comparisons.relevance import can_explain
 from tester.report.causes.comparisons.source_facts import SourceFacts, attribute_of
 from tester.report.causes.named_events import answerers
+from tester.trace.run_elements import RunTrace
 
 __all__ = ["diverged_replicas", "lost_in_a_snapshot"]
 

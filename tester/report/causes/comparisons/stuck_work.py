@@ -20,12 +20,12 @@ from tester.base.text import seconds
 from tester.judge import graded_rules
 from tester.judge.convergence import CONVERGES
 from tester.judge.progress import APPLIED_IN_TIME, LEADER_IN_TIME, SAME_TERM
-from tester.judge.trace.faults import PAUSE
-from tester.judge.trace.raft_exchanges import Append, Vote
-from tester.judge.trace.run_elements import Note
 from tester.report.case import Case
 from tester.report.causes.chain import Finding
 from tester.report.causes.comparisons.source_facts import SourceFacts
+from tester.trace.faults import PAUSE
+from tester.trace.raft_exchanges import Append, Vote
+from tester.trace.run_elements import Note
 
 __all__ = ["stuck_work"]
 

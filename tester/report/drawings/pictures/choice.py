@@ -5,15 +5,15 @@ from __future__ import annotations
 from labrpc.base.host_names import is_clerk
 from labrpc.base.verdict import Verdict
 from tester.judge.linearizability import LINEARIZABLE
-from tester.judge.trace.run_elements import RunTrace
+from tester.report.drawings.pictures.log_rows import restarted_copy
+from tester.report.drawings.pictures.logs import logs_picture
+from tester.report.drawings.pictures.operations import operations_picture
+from tester.report.drawings.pictures.picture import Picture, Scene
+from tester.report.drawings.pictures.subject_table import table_picture
 from tester.report.story.events import Story
 from tester.report.subjects.choice import subject_of
 from tester.report.subjects.subject import Subject
-from tester.report.timeline.pictures.log_rows import restarted_copy
-from tester.report.timeline.pictures.logs import logs_picture
-from tester.report.timeline.pictures.operations import operations_picture
-from tester.report.timeline.pictures.picture import Picture, Scene
-from tester.report.timeline.pictures.subject_table import table_picture
+from tester.trace.run_elements import RunTrace
 
 __all__ = ["picture_of"]
 

@@ -17,12 +17,12 @@ from tester.judge.applied_commands import SAME_COMMAND, SNAPSHOT_STATE
 from tester.judge.commitment import ON_A_MAJORITY, OWN_TERM
 from tester.judge.following import KEEPS_ACKNOWLEDGED, KEEPS_ITS_LOG
 from tester.judge.log_matching import TERMS_RISE
-from tester.judge.trace.message_text import words
-from tester.judge.trace.raft_exchanges import Append, Vote
-from tester.judge.trace.run_elements import Note
-from tester.judge.trace.snapshot_sources import SnapshotSource
 from tester.judge.up_to_date import OFFERS_ITS_LOG, UP_TO_DATE
-from tester.report.timeline.pictures.picture import Scene
+from tester.report.drawings.pictures.picture import Scene
+from tester.trace.message_text import words
+from tester.trace.raft_exchanges import Append, Vote
+from tester.trace.run_elements import Note
+from tester.trace.snapshot_sources import SnapshotSource
 
 __all__ = ["LACKING", "LogRow", "observed_rows", "restarted_copy", "rows_by_messages"]
 

@@ -17,8 +17,8 @@ from rich.text import Text
 from labrpc.base.host_names import host_title
 from labrpc.virtual.untrusted_child import harmless
 from tester.base.text import seconds
-from tester.report.timeline.pictures.log_rows import LACKING, LogRow, observed_rows, restarted_copy, rows_by_messages
-from tester.report.timeline.pictures.picture import INDENT, WIDTH, WRONG, Picture, Scene, legend_lines
+from tester.report.drawings.pictures.log_rows import LACKING, LogRow, observed_rows, restarted_copy, rows_by_messages
+from tester.report.drawings.pictures.picture import INDENT, WIDTH, WRONG, Picture, Scene, legend_lines
 
 __all__ = ["logs_picture"]
 

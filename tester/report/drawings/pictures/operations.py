@@ -21,12 +21,12 @@ from labrpc.virtual.untrusted_child import harmless
 from labrpc.wire.codec import Record
 from tester.base.text import seconds
 from tester.judge.linearizability import rival_events
-from tester.judge.trace.message_text import call_text, request_text, result_text, words
-from tester.judge.trace.packet_text import SOCKET
-from tester.judge.trace.run_elements import Call, Message
 from tester.report.causes.named_events import last_timeout
 from tester.report.culprit import blamed_calls
-from tester.report.timeline.pictures.picture import INDENT, WRONG, Picture, Scene, legend_lines
+from tester.report.drawings.pictures.picture import INDENT, WRONG, Picture, Scene, legend_lines
+from tester.trace.message_text import call_text, request_text, result_text, words
+from tester.trace.packet_text import SOCKET
+from tester.trace.run_elements import Call, Message
 
 __all__ = ["operations_picture"]
 

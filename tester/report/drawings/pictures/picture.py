@@ -13,10 +13,10 @@ from rich.text import Text
 
 from labrpc.base.host_names import group_of, is_clerk
 from labrpc.base.verdict import Verdict
-from tester.judge.trace.faults import Blocks
-from tester.judge.trace.run_elements import Band, RunTrace
 from tester.report.case import Case
 from tester.report.state.server_states import standing
+from tester.trace.faults import Blocks
+from tester.trace.run_elements import Band, RunTrace
 
 __all__ = ["INDENT", "WIDTH", "WRONG", "Picture", "Scene", "legend_lines"]
 

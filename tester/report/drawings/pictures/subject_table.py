@@ -6,9 +6,9 @@ from rich.cells import cell_len, set_cell_size
 from rich.text import Text
 
 from labrpc.virtual.untrusted_child import harmless
+from tester.report.drawings.diagram_layout import FAILED
+from tester.report.drawings.pictures.picture import INDENT, WIDTH, WRONG, Picture
 from tester.report.subjects.subject import Table
-from tester.report.timeline.diagram_layout import FAILED
-from tester.report.timeline.pictures.picture import INDENT, WIDTH, WRONG, Picture
 
 __all__ = ["table_picture"]
 

@@ -27,13 +27,13 @@ import pytest
 from prometheus_client import CollectorRegistry
 
 from kvraft.rpc import Err
-from kvraft.scenarios.driver import Options, Run
 from kvraft.service import AsyncClient, Client, Refused, Unavailable
 from kvraft.service.client_metrics import CLIENT_FAILURES, ClientMetrics
 from kvraft.service.metrics_endpoint import MetricsEndpoint
 from kvraft.service.process.cluster import reserved_for_metrics
+from kvraft.service.scenarios.driver import Options, Run
 from labrpc.errors import UsageError
-from tester.scenario.plans import SCENARIOS
+from tester.load.plans import SCENARIOS
 from tests.harness.kvraft.conftest import ROOT, Processes, kvraft, on_loop
 from tests.harness.waiting import eventually
 

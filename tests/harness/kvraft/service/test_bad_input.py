@@ -17,7 +17,6 @@ import grpc.aio
 import pytest
 
 from kvraft.rpc import Err, GetArgs
-from kvraft.scenarios.disk import BadDisk, FaultyFiles
 from kvraft.service import AsyncClient, Client, Limits, Listener, Refused
 from kvraft.service import kvraft_pb2 as pb
 from kvraft.service import kvraft_pb2_grpc as rpc
@@ -25,6 +24,7 @@ from kvraft.service.consensus.timing import Timing
 from kvraft.service.node.identity import check_identity, claim, joined_with, read_identity
 from kvraft.service.node.seen import read_seen
 from kvraft.service.node.settings import Settings, parse_peers, read_token
+from kvraft.service.scenarios.disk import BadDisk, FaultyFiles
 from labrpc.errors import UsageError
 from tests.harness.kvraft.conftest import PATIENT, kvraft_process, on_loop
 from tests.harness.skips import NotApplicable

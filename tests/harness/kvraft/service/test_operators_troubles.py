@@ -11,9 +11,9 @@ import time
 import psutil
 import pytest
 
-from kvraft.cli import _allow_many_connections
 from kvraft.rpc import Err
 from kvraft.service import AsyncClient, Client, Limits, Listener, Refused, Tls, Unavailable
+from kvraft.service.cli import _allow_many_connections
 from kvraft.service.client.background_loop import background_loop
 from kvraft.service.client.connections import Connections
 from kvraft.service.net.streams import Streams, greet

@@ -5,8 +5,8 @@ from __future__ import annotations
 import pytest
 
 from kvraft.rpc import Err
-from kvraft.scenarios.network import Network
 from kvraft.service.consensus.timing import Timing
+from kvraft.service.scenarios.network import Network
 
 VALUE = "x" * 40_000
 BYTES_A_SECOND = 50_000.0

@@ -10,8 +10,8 @@ import textwrap
 import pytest
 
 from labrpc.analysis.races.clocks import Clock, Clocks, ThreadClock
+from labrpc.base.project import Project
 from labrpc.base.systems import CAN_FORK
-from labrpc.hosts.code.project import Project
 from tester.clusters.own_cluster import ClassCluster
 from tester.clusters.run import Options, Run
 from tester.judge.data_races import describe

@@ -13,7 +13,7 @@ from tester.clusters.cluster import Cluster
 from tester.clusters.run import Options, Plan, Run, Stretch
 from tester.engine.attempt import attempt
 from tester.engine.graded import graded_test
-from tester.judge.trace.source_lines import SourceLines
+from tester.trace.source_lines import SourceLines
 from tests.harness.conftest import PROGRAMS, SNIPPET
 
 SERVER = """

@@ -27,9 +27,9 @@ from tests.harness.commands import all_commands
 from tests.harness.conftest import ROOT
 from tests.harness.kvraft.conftest import LocalCluster, environment, kvraft
 from tests.harness.own_pytest import run_tester
-from tests.harness.tester.instructor.intake.test_lists import MOODLE
-from tests.harness.tester.instructor.results.test_gradebook import graded
-from tests.harness.tester.report.failures.test_export import SMALL, journal_of, written
+from tests.harness.tester.commands.saved_runs.test_export import SMALL, journal_of, written
+from tests.harness.tester.instructor.gradebook.test_gradebook import graded
+from tests.harness.tester.instructor.roster.downloads.test_lists import MOODLE
 
 HISTORY = '{:process 0 :type :invoke :f :write :value "Zoë"}\n{:process 0 :type :ok :f :write :value "Zoë"}\n'
 

@@ -5,7 +5,7 @@ import linecache
 import pytest
 
 from labrpc.base import generated_code
-from labrpc.hosts.code.bundle import CodeBundle
+from labrpc.compiler.bundle import CodeBundle
 from labrpc.virtual.host import Host
 from labrpc.wire import codec, frames
 

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import pytest
 
+from labrpc.base.project import Project
 from labrpc.errors import UsageError
-from labrpc.hosts.code.project import Project
 from labrpc.wire import frames
 from labrpc.wire.codec import encode
 from tester.clusters.own_cluster import ClassCluster

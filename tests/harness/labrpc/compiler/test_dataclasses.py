@@ -10,8 +10,8 @@ from types import ModuleType
 import msgspec
 import pytest
 
-from labrpc.hosts.code.dataclasses import shared_module
-from tests.harness.labrpc.virtual.stdlib.conftest import Run
+from labrpc.machine.dataclasses import shared_module
+from tests.harness.labrpc.machine.virtual_stdlib.conftest import Run
 
 CLASSES = '''
 from __future__ import annotations

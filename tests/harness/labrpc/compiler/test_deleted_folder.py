@@ -2,8 +2,8 @@
 
 import pytest
 
+from labrpc.base.project import Project
 from labrpc.hosts import fork_server
-from labrpc.hosts.code.project import Project
 from tester.clusters.own_cluster import ClassCluster
 from tester.clusters.run import Options, Run
 

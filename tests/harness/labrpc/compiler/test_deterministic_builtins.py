@@ -19,7 +19,7 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 from hypothesis.stateful import RuleBasedStateMachine, initialize, invariant, rule
 
-from labrpc.hosts.code.deterministic_builtins import OrderedFrozenSet, OrderedSet, set_operators, stable_hash
+from labrpc.machine.deterministic_builtins import OrderedFrozenSet, OrderedSet, set_operators, stable_hash
 
 # They include equal values of different types, and are so few that two sets often overlap.
 elements = st.sampled_from([0, 1, 2, 3, 4, True, 1.0, "a", "b", "c", None, (1, 2), (), b"a", frozenset({1}), -0.0])
@@ -523,7 +523,7 @@ HASHED = """
 IN_A_PROCESS = f"""
 import enum, json
 from typing import NamedTuple
-from labrpc.hosts.code.deterministic_builtins import OrderedFrozenSet, OrderedSet, stable_hash
+from labrpc.machine.deterministic_builtins import OrderedFrozenSet, OrderedSet, stable_hash
 Color = enum.Enum("Color", [("RED", 1)])
 Err = enum.StrEnum("Err", [("OK", "Ok")])
 Key = NamedTuple("Key", [("client", str), ("number", int)])

@@ -6,9 +6,10 @@ import os
 
 import pytest
 
-from labrpc.hosts.code import bundle, disk_cache, loader
-from labrpc.hosts.code.bundle import CodeBundle
-from labrpc.hosts.code.disk_cache import cached
+from labrpc.compiler import bundle, disk_cache
+from labrpc.compiler.bundle import CodeBundle
+from labrpc.compiler.disk_cache import cached
+from labrpc.hosts import loader
 
 
 @pytest.fixture(autouse=True)

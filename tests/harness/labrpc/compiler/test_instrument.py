@@ -17,10 +17,10 @@ from unittest import mock
 import pytest
 
 import raft
-from labrpc.hosts.code.bundle import CodeBundle
-from labrpc.hosts.code.deterministic_builtins import OrderedFrozenSet, OrderedSet, set_operators
-from labrpc.hosts.code.instrument import instrument
-from labrpc.hosts.code.output_only import OutputOnly
+from labrpc.compiler.bundle import CodeBundle
+from labrpc.compiler.instrument import instrument
+from labrpc.compiler.output_only import OutputOnly
+from labrpc.machine.deterministic_builtins import OrderedFrozenSet, OrderedSet, set_operators
 from labrpc.virtual.host import Host
 from labrpc.wire.frames import Diagnosis, HostSettings, Output
 

@@ -13,9 +13,9 @@ from typing import Any
 
 import pytest
 
-from labrpc.hosts.code.bundle import CodeBundle
-from labrpc.hosts.code.deterministic_builtins import OrderedFrozenSet, OrderedSet, set_operators
-from labrpc.hosts.code.instrument import instrument
+from labrpc.compiler.bundle import CodeBundle
+from labrpc.compiler.instrument import instrument
+from labrpc.machine.deterministic_builtins import OrderedFrozenSet, OrderedSet, set_operators
 from labrpc.virtual.host import Host
 from labrpc.wire.frames import Diagnosis, HostSettings
 from tests.harness.skips import NotApplicable

@@ -10,8 +10,8 @@ from pathlib import Path
 import pytest
 
 from labrpc.errors import CodeFault
-from labrpc.hosts.code import host_modules
-from labrpc.hosts.code.libraries.finder import _SHARED
+from labrpc.machine import host_modules
+from labrpc.machine.libraries.finder import _SHARED
 from tester.clusters.own.find_project import ProjectSettings
 from tester.clusters.own_cluster import OwnCluster, Script
 from tester.clusters.run import Options, Run

@@ -5,8 +5,8 @@ import textwrap
 
 import pytest
 
-from labrpc.hosts.code.output_only import output_only_in
-from labrpc.hosts.code.statement_effects import effects_in
+from labrpc.compiler.output_only import output_only_in
+from labrpc.compiler.statement_effects import effects_in
 from tester.clusters.run import Options
 from tester.engine.attempt import execute
 from tester.engine.run_spec import RunSpec

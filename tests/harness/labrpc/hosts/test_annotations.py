@@ -10,8 +10,8 @@ import pytest
 from labrpc import Annotation, annotate
 from labrpc.base.code_rules import NO_SPIN
 from labrpc.wire.journal import Annotated, AnnotationEnded, Booted, Printed, Stopped
-from tester.judge.trace.journal_reader import read
-from tester.judge.trace.run_elements import Interval, RunTrace
+from tester.trace.journal_reader import read
+from tester.trace.run_elements import Interval, RunTrace
 from tests.harness.verdicts import breaks
 
 # ------------------------------------------------------------------ outside a host

@@ -15,9 +15,9 @@ from typing import Any, cast
 import psutil
 import pytest
 
+from labrpc.compiler.bundle import CodeBundle
 from labrpc.errors import UsageError
 from labrpc.hosts import fork_server as fork_server_module
-from labrpc.hosts.code.bundle import CodeBundle
 from labrpc.hosts.fork_server import ForkServer
 from labrpc.real import processes
 from labrpc.real.mirrored_disk import LostSave, MirroredDisk, recovered

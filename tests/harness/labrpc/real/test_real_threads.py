@@ -25,8 +25,8 @@ from tester.clusters.raft_cluster import RaftCluster
 from tester.clusters.run import Options, Run
 from tester.engine import interrupts
 from tester.engine.slow_machine import fair_verdict
-from tester.judge.trace.journal_reader import read
 from tester.report.story.listing import listing_of
+from tester.trace.journal_reader import read
 from tests.harness.conftest import ROOT, FixedDisturbance, header_line
 from tests.harness.report_reading import flattened
 from tests.harness.verdicts import assert_breaks

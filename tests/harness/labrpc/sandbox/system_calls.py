@@ -10,7 +10,7 @@ import time
 
 ROOT, VIEW = sys.argv[1:]
 sys.path.append(ROOT)
-from labrpc.hosts.sandbox.confinement import Confinement  # noqa: E402
+from labrpc.sandbox.confinement import Confinement  # noqa: E402
 
 libc = ctypes.CDLL(None, use_errno=True)
 reserved = mmap.mmap(-1, 2 << 30, flags=mmap.MAP_PRIVATE, prot=mmap.PROT_READ)  # as by a free-threaded Python

@@ -7,7 +7,7 @@ import pytest
 
 PROGRAM = """
 import importlib.util, socket, sys
-from labrpc.hosts.sandbox import modules_in_memory
+from labrpc.sandbox import modules_in_memory
 
 modules_in_memory.install()
 sys.addaudithook(lambda event, args: event == "open" and sys.exit(f"it opens {args[0]}"))

@@ -17,11 +17,11 @@ import labrpc
 from labrpc.errors import UsageError
 from labrpc.hosts import fork_server as fork_server_module
 from labrpc.hosts.fork_server import ForkServer, shared_fork_server
-from labrpc.hosts.sandbox import bubblewrap, own_user, seccomp
-from labrpc.hosts.sandbox.audit_hook import FORBIDDEN, operation_in
-from labrpc.hosts.sandbox.confinement import PROTECTIONS
+from labrpc.sandbox import bubblewrap, own_user, seccomp
+from labrpc.sandbox.audit_hook import FORBIDDEN, operation_in
+from labrpc.sandbox.confinement import PROTECTIONS
 from tester.clusters.run import Options, protections
-from tester.course.rules.grading_options import sandbox
+from tester.course.settings.grading_options import sandbox
 from tests.harness.conftest import ROOT, Lab
 from tests.harness.sandboxed import require_protections, sandboxed_run
 from tests.harness.skips import NotApplicable
@@ -97,7 +97,7 @@ def test_without_namespaces_a_child_of_root_has_a_user_of_its_own_and_an_empty_f
 LANDLOCKED = """
 import ctypes, os, sys
 sys.path.append(sys.argv[1])
-from labrpc.hosts.sandbox import landlock
+from labrpc.sandbox import landlock
 ctypes.CDLL(None).prctl(38, 1, 0, 0, 0)  # no new privileges
 try:
     landlock.refuse_everything()

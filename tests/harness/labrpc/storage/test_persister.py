@@ -10,8 +10,8 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 from hypothesis.stateful import RuleBasedStateMachine, initialize, invariant, precondition, rule
 
+from labrpc.compiler.bundle import CodeBundle
 from labrpc.errors import UsageError
-from labrpc.hosts.code.bundle import CodeBundle
 from labrpc.storage.persister import MemoryPersister, Persister, SaveFuture
 from labrpc.virtual.host import Host
 from labrpc.wire.frames import Diagnosis, HostSettings, Save, Saved

@@ -2,7 +2,7 @@
 
 import pytest
 
-from labrpc.hosts.code.bundle import CodeBundle
+from labrpc.compiler.bundle import CodeBundle
 from labrpc.virtual.host import Host
 from labrpc.wire import frames
 from labrpc.wire.codec import decode, encode

@@ -25,8 +25,8 @@ from tester.clusters.kv_traffic import SLOWEST_PUT
 from tester.clusters.raft_cluster import RaftCluster
 from tester.clusters.run import Options, Plan, Run
 from tester.clusters.service_cluster import ReplicatedKVCluster
-from tester.judge.trace.decision_origins import origin_of
-from tester.report.timeline.decisions_in_words import describe
+from tester.report.drawings.decisions_in_words import describe
+from tester.trace.decision_origins import origin_of
 
 MS = 1_000_000
 ROUGH = ("uniform", "swarm", "pct")

@@ -22,11 +22,11 @@ from typing import Any, NamedTuple
 
 import pytest
 
-from labrpc.hosts.code.bundle import CodeBundle
-from labrpc.virtual import diagnosis
+from labrpc.compiler.bundle import CodeBundle
+from labrpc.machine import diagnosis
+from labrpc.machine.virtual_stdlib.local import local
 from labrpc.virtual.host import Host
 from labrpc.virtual.loader import VirtualLoader
-from labrpc.virtual.stdlib.local import local
 from labrpc.wire.frames import HostSettings
 from tests.harness.skips import NotApplicable
 

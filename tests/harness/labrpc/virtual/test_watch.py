@@ -7,17 +7,17 @@ import textwrap
 import pytest
 
 from labrpc.base.code_rules import FIGURE_2
+from labrpc.base.project import Project
+from labrpc.compiler import bundle
 from labrpc.errors import CodeFault
-from labrpc.hosts.code import bundle
-from labrpc.hosts.code.project import Project
 from labrpc.virtual.untrusted_child import Bounds
 from labrpc.wire.journal import Reported
 from tester.clusters import options as options_module
 from tester.clusters.own_cluster import ClassCluster
 from tester.clusters.run import Options, Run
-from tester.report.failures.evidence import Evidence
-from tester.report.failures.report import Report
-from tester.report.failures.report_text import report_text
+from tester.report.compose.evidence import Evidence
+from tester.report.compose.report import Report
+from tester.report.compose.report_text import report_text
 from tests.harness.report_reading import flattened
 
 SOURCE = """\

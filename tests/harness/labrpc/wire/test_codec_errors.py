@@ -14,7 +14,7 @@ import pytest
 from hypothesis import example, given, settings
 from hypothesis import strategies as st
 
-from labrpc.hosts.code.deterministic_builtins import OrderedFrozenSet, OrderedSet
+from labrpc.machine.deterministic_builtins import OrderedFrozenSet, OrderedSet
 from labrpc.wire.codec import (
     CodecError,
     EnumRecord,

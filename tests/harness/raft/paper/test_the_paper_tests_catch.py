@@ -15,8 +15,8 @@ import pytest
 
 from raft import InstallSnapshotArgs, RequestVoteArgs
 from tester.clusters.run import Options, reference_root
-from tester.instructor import mutants
-from tester.instructor.mutants import Mutant
+from tester.instructor.samples import mutants
+from tester.instructor.samples.mutants import Mutant
 from tests.harness.raft.paper import (
     test_figure_2,
     test_figure_2_servers,

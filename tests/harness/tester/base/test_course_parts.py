@@ -12,8 +12,8 @@ from rich.console import Console
 from labrpc.errors import UsageError
 from tester.base.course_parts import use_course, use_nearest_course
 from tester.clusters.run import Options, Run
-from tester.course.rules.course_file import load_course
-from tester.course.rules.course_rules import Rules
+from tester.course.settings.course_file import load_course
+from tester.course.settings.course_rules import Rules
 from tester.course.submission.read_submission import take_folder
 from tester.engine import code_fingerprint, graded
 from tester.engine.attempt import attempt
@@ -114,7 +114,7 @@ def test_only_the_packages_of_a_submission_are_taken_whatever_it_declares(course
 def test_the_fingerprint_covers_the_courses_tests_but_not_its_solution(course):
     def fingerprint() -> str:
         code_fingerprint.forget()
-        return code_fingerprint.with_tests("tester.course.runs.worker")
+        return code_fingerprint.with_tests("tester.course.grading.worker")
 
     use_course(course / "course.toml")
     first = fingerprint()

@@ -14,7 +14,7 @@ from tester.clusters.situations import commits, logs, races, snapshots
 from tester.clusters.situations.holds import each_place
 from tester.clusters.situations.situation import situation
 from tester.clusters.situations.stage import HOLD, NotReached, replies
-from tester.judge.trace.raft_exchanges import APPEND
+from tester.trace.raft_exchanges import APPEND
 from tests.harness.marks import weekly
 from tests.harness.solutions import attempt, plant, plant_mutant
 from tests.harness.tester.clusters.test_situations import RAFT_SCRIPTS, RAFTS, play

@@ -7,12 +7,12 @@ import contextlib
 import pytest
 
 from labrpc.base.verdict import Verdict
+from tester.clusters.about import INTERRUPTED_COMMIT, SUBJECT_OCCURS
 from tester.clusters.commit_cuts import Cut
 from tester.clusters.run import Options, Plan, Run
-from tester.clusters.subjects import INTERRUPTED_COMMIT, SUBJECT_OCCURS
 from tester.clusters.txn_cluster import TxnCluster
 from tester.clusters.txn_traffic import APART_FOR, Bank
-from tester.instructor.planted_changes import ChangedSolution, Replacement
+from tester.instructor.samples.planted_changes import ChangedSolution, Replacement
 from tester.judge.graded_rules import COMMITS_IN_TIME
 from tests.harness.conftest import ROOT
 from tests.harness.solutions import NOT_OF_THE_LAB, attempt, plant_mutant

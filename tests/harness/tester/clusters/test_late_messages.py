@@ -8,7 +8,7 @@ from labrpc.base.verdict import Verdict
 from tester.clusters.late_messages import heartbeat_interval
 from tester.clusters.raft_cluster import RaftCluster
 from tester.clusters.run import Options, Run
-from tester.instructor.planted_changes import ChangedSolution, Replacement
+from tester.instructor.samples.planted_changes import ChangedSolution, Replacement
 from tester.judge.applied_commands import SNAPSHOT_STATE
 from tester.judge.following import KEEPS_ACKNOWLEDGED, KEEPS_ITS_LOG
 from tests.harness.conftest import ROOT

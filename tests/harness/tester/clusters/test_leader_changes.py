@@ -13,8 +13,8 @@ from tester.clusters.clerks import NotLinearizable
 from tester.clusters.leader_changes import LeaderChanges
 from tester.clusters.run import Options, Plan, Run
 from tester.clusters.service_cluster import ReplicatedKVCluster
-from tester.instructor import mutants
-from tester.instructor.planted_changes import ChangedSolution
+from tester.instructor.samples import mutants
+from tester.instructor.samples.planted_changes import ChangedSolution
 from tests.harness.conftest import ROOT
 from tests.harness.solutions import attempt
 

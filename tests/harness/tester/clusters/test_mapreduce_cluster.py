@@ -9,14 +9,14 @@ from tester.clusters.mapreduce_cluster import MapReduceCluster
 from tester.clusters.run import Options, Run
 from tester.engine.attempt import attempt
 from tester.engine.graded import graded_test, graded_tests
-from tester.instructor import mutants
-from tester.instructor.planted_changes import ChangedSolution, Replacement
+from tester.instructor.samples import mutants
+from tester.instructor.samples.planted_changes import ChangedSolution, Replacement
 from tester.judge.control_results import RESULT_TYPES
 from tester.judge.graded_rules import JOB_ENDS, TASKS_GO_ON
 from tester.judge.job_output import ALL_KEYS, KEY_ONCE, OUTPUT_FILES, RIGHT_LINES, ExpectedOutput
-from tester.judge.trace.journal_reader import read
-from tester.report.failures.evidence import Evidence
-from tester.report.failures.report import Report
+from tester.report.compose.evidence import Evidence
+from tester.report.compose.report import Report
+from tester.trace.journal_reader import read
 from tests.harness.audit.failures import witnessed_failures
 from tests.harness.conftest import ROOT
 from tests.harness.solutions import plant_mutant

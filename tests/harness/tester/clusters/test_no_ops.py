@@ -7,9 +7,9 @@ import pytest
 from labrpc.base.verdict import RULES, Verdict
 from tester.clusters.run import Options, Plan
 from tester.clusters.situations import commits, service_races, submits, votes
+from tester.commands.dialogues.search import Search
 from tester.judge.applied_commands import IN_ORDER
 from tester.judge.commitment import ON_A_MAJORITY, OWN_TERM
-from tester.tools.dialogues.search import Search
 from tests.harness.solutions import attempt, changed_reference, plant, plant_mutant
 from tests.harness.tester.clusters.test_aims import missed_aims
 from tests.harness.tester.clusters.test_service_situations import CHANGES, SITUATIONS

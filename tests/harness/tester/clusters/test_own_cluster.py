@@ -19,11 +19,11 @@ from tester.clusters.own.project_messages import ProjectMessages
 from tester.clusters.own_cluster import OwnCluster, Undecided
 from tester.clusters.run import Options, Run
 from tester.judge.linearizability import LINEARIZABLE, NotLinearizable
-from tester.report.failures.evidence import Evidence
-from tester.report.failures.folder import write_run
-from tester.report.failures.report import Report
-from tester.report.failures.report_text import report_text
-from tester.report.timeline.page_data import data_of
+from tester.report.compose.evidence import Evidence
+from tester.report.compose.report import Report
+from tester.report.compose.report_text import report_text
+from tester.report.drawings.page_data import data_of
+from tester.report.saved.folder import write_run
 from tests.harness.docs.documents import DOCS, ROOT, run
 from tests.harness.report_reading import fact
 from tests.harness.tester.report.story.made_up_runs import told

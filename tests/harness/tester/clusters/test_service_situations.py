@@ -11,7 +11,7 @@ from tester.clusters.service_cluster import RSMCluster
 from tester.clusters.situations import service_races, submits
 from tester.clusters.situations.services import CounterService
 from tester.clusters.situations.situation import situation
-from tester.instructor.correct_designs import load_all
+from tester.instructor.samples.correct_designs import load_all
 from tester.judge.graded_rules import DISTINCT_RESULTS, GETS_ITS_RESULT, OWN_RESULT, RIGHT_COUNT
 from tests.harness.conftest import ROOT
 from tests.harness.solutions import attempt, changed_reference, plant, plant_mutant

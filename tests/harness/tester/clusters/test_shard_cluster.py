@@ -8,11 +8,11 @@ import shutil
 import pytest
 
 from labrpc.base.verdict import ASSERTION, Verdict
+from tester.clusters.about.subject import SUBJECT_OCCURS
 from tester.clusters.run import Options, Run
 from tester.clusters.shard_cluster import ShardCluster
 from tester.clusters.shard_traffic import Keys, key_in, put_at_the_leaders
-from tester.clusters.subjects.subject import SUBJECT_OCCURS
-from tester.instructor.planted_changes import ChangedSolution, Replacement
+from tester.instructor.samples.planted_changes import ChangedSolution, Replacement
 from tester.judge.clerk_rules import CERTAIN_VERSION
 from tester.judge.graded_rules import DELETED_IN_TIME, NOT_LEFT_FROZEN
 from tester.judge.shard_rules import (
@@ -24,11 +24,11 @@ from tester.judge.shard_rules import (
     ONE_OWNER,
     ONLY_OLD_IS_OLD,
 )
-from tester.report.failures.evidence import Evidence
-from tester.report.failures.folder import write_run
-from tester.report.failures.report import Report
+from tester.report.compose.evidence import Evidence
+from tester.report.compose.report import Report
+from tester.report.drawings import perfetto
+from tester.report.saved.folder import write_run
 from tester.report.story.listing import listing_of
-from tester.report.timeline import perfetto
 from tests.harness.conftest import ROOT
 from tests.harness.courses import rules_in
 from tests.harness.pages import settle

@@ -11,19 +11,19 @@ import pytest
 from labrpc.base.code_rules import CALLS_RETURN
 from labrpc.base.verdict import RULES, Verdict
 from labrpc.wire.journal import Faulted
+from tester.clusters.about.subject import Topics
 from tester.clusters.raft_cluster import RaftCluster
 from tester.clusters.run import Options, Plan, Run
 from tester.clusters.situations import answers, commits, installs, logs, races, service_races, snapshots, submits, votes
 from tester.clusters.situations.situation import situation
 from tester.clusters.situations.stage import _MOST_HELD, COPY, HOLD, requests
 from tester.clusters.storm.small_scenario import SMALL
-from tester.clusters.subjects.subject import Topics
-from tester.instructor.correct_designs import load_all
-from tester.instructor.planted_changes import ChangedSolution, Replacement
+from tester.instructor.samples.correct_designs import load_all
+from tester.instructor.samples.planted_changes import ChangedSolution, Replacement
 from tester.judge import following
 from tester.judge.following import KEEPS_ACKNOWLEDGED
 from tester.judge.scope import Scope
-from tester.judge.trace.raft_exchanges import APPEND
+from tester.trace.raft_exchanges import APPEND
 from tests.harness.conftest import ROOT
 from tests.harness.marks import weekly
 from tests.harness.solutions import NOT_OF_THE_LAB, plant, plant_mutant

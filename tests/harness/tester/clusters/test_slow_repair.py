@@ -7,8 +7,8 @@ import pytest
 from labrpc.base.verdict import Verdict
 from tester.clusters.raft_cluster import RaftCluster
 from tester.clusters.run import Options, Run
-from tester.instructor import correct_designs
-from tester.instructor.planted_changes import ChangedSolution, Replacement
+from tester.instructor.samples import correct_designs
+from tester.instructor.samples.planted_changes import ChangedSolution, Replacement
 from tester.judge.progress import APPLIED_IN_TIME
 from tests.harness.conftest import ROOT
 from tests.harness.solutions import NOT_OF_THE_LAB, attempt

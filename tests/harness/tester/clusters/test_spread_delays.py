@@ -11,10 +11,10 @@ from benchmarks.message_races import RUNS, count_hits, loses_an_update, new_clus
 from labrpc.base.random_streams import Streams
 from labrpc.simulation.network import Network
 from tester.clusters.run import Plan, Run
+from tester.commands.hunt.seeds import Seeds
+from tester.commands.hunt.trials import Target, TrialResult
 from tester.judge.scope import Scope
-from tester.report.timeline.decisions_in_words import describe
-from tester.tools.hunt.seeds import Seeds
-from tester.tools.hunt.trials import Target, TrialResult
+from tester.report.drawings.decisions_in_words import describe
 
 LATENCY_NS = 10_000_000
 

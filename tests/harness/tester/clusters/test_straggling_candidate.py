@@ -6,7 +6,7 @@ import pytest
 
 from labrpc.base.verdict import Verdict
 from tester.clusters.situations.races import straggling_candidate
-from tester.instructor.planted_changes import ChangedSolution, Replacement
+from tester.instructor.samples.planted_changes import ChangedSolution, Replacement
 from tester.judge.elections import MAJORITY, TRUE_ROLE
 from tests.harness.conftest import ROOT
 from tests.harness.solutions import NOT_OF_THE_LAB

@@ -8,7 +8,7 @@ from functools import partial
 import pytest
 
 from labrpc.errors import UsageError
-from tester.clusters import subjects
+from tester.clusters import about as subjects
 from tester.clusters.mapreduce_cluster import MapReduceCluster
 from tester.clusters.raft_cluster import RaftCluster
 from tester.clusters.run import Options, Plan, Run

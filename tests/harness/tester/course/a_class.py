@@ -12,8 +12,8 @@ from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from pathlib import Path
 
-from tester.instructor import mutants
-from tester.instructor.planted_changes import ChangedSolution
+from tester.instructor.samples import mutants
+from tester.instructor.samples.planted_changes import ChangedSolution
 
 ROOT = Path(__file__).parents[4]
 GIT = {

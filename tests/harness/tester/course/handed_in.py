@@ -8,7 +8,7 @@ import zipfile
 from pathlib import Path
 
 from tester.course.submission.submission import Refusal, Submission
-from tester.instructor.intake.read_download import take_all
+from tester.instructor.roster.downloads.read_download import take_all
 
 GOOD = {"raft/__init__.py": b"x = 1\n", "raft/log/entry.py": b"y = 2\n", "kvraft/__init__.py": b"z = 3\n"}
 

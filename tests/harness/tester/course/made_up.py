@@ -9,8 +9,8 @@ from dataclasses import dataclass, field, replace
 import msgspec
 
 from labrpc.base.verdict import ASSERTION, Verdict
-from tester.course.rules.course_rules import LateRule, Rules, TestRule
-from tester.course.runs.jobs_and_outcomes import Job, Outcome, Status
+from tester.course.grading.jobs_and_outcomes import Job, Outcome, Status
+from tester.course.settings.course_rules import LateRule, Rules, TestRule
 from tester.course.submission.submission import Refusal, Submission
 
 __all__ = [

@@ -8,8 +8,8 @@ from __future__ import annotations
 
 import pytest
 
-from tester.course.rules import course_rules
-from tester.course.rules.grading_options import graded_here
+from tester.course.settings import course_rules
+from tester.course.settings.grading_options import graded_here
 from tester.engine.graded import GradedTest
 
 __all__ = ["ONE", "THREE", "TWO", "choose", "main"]

@@ -6,12 +6,12 @@ import pytest
 
 from labrpc.base.verdict import Verdict
 from tester.clusters.run import Options, Run
-from tester.course.runs.jobs_and_outcomes import Job
-from tester.course.runs.worker import answer_of
+from tester.course.grading.jobs_and_outcomes import Job
+from tester.course.grading.worker import answer_of
 from tester.engine.attempt import attempt
 from tester.engine.changed_commands import blame_changed_command
 from tester.engine.graded import graded_test
-from tester.instructor.planted_changes import ChangedSolution, Replacement
+from tester.instructor.samples.planted_changes import ChangedSolution, Replacement
 from tester.judge.applied_commands import SAME_COMMAND, UNCHANGED_COMMAND
 from tester.judge.log_matching import ONE_ENTRY
 from tests.harness.conftest import ROOT

@@ -12,7 +12,7 @@ from pathlib import Path
 
 import pytest
 
-from tester.course.rules.grading_options import ENTRIES, suite_digest
+from tester.course.settings.grading_options import ENTRIES, suite_digest
 from tester.engine import code_fingerprint as fingerprint
 from tester.engine.canonical_code import canonical
 from tester.engine.deciding_code import LEFT_OUT, Source, deciding_code, is_left_out, modules_named, own_sources
@@ -120,7 +120,7 @@ def test_hashes_of_solutions_and_tests_are_fixed_because_records_hold_them(tmp_p
 
 @pytest.fixture
 def hash_of(monkeypatch, tmp_path):
-    """Hashes a small project: module name -> code. Its entry is tester.course.runs.worker."""
+    """Hashes a small project: module name -> code. Its entry is tester.course.grading.worker."""
     labs = tmp_path / "tests" / "labs"
     labs.mkdir(parents=True)
     monkeypatch.setenv("XDG_CACHE_HOME", str(tmp_path))
@@ -132,7 +132,7 @@ def hash_of(monkeypatch, tmp_path):
         for name in ("test_a.py", "shared.py"):
             (labs / name).write_text(project[name])
         fingerprint.forget()
-        return fingerprint.with_tests("tester.course.runs.worker")
+        return fingerprint.with_tests("tester.course.grading.worker")
 
     return hashed
 
@@ -141,16 +141,16 @@ PROJECT = {
     "test_a.py": "import tester.of_a_test",
     "shared.py": "",
     "tester": "",
-    "tester.course.runs.worker": (
+    "tester.course.grading.worker": (
         '"""tester.cli is not named by a docstring."""\n'
         "from tester import direct\n"
         "from labrpc.real.clock import RealClock\n"
         "from ...relative import x\n"
         "PROGRAM = 'tester.by_name:build'\n"
         "def run():\n    import tester.lazy\n"
-        "import tester.course.runs.artefacts\n"
+        "import tester.course.grading.artefacts\n"
     ),
-    "tester.course.runs.artefacts": "def _report():\n    return 'text'\n",
+    "tester.course.grading.artefacts": "def _report():\n    return 'text'\n",
     "tester.direct": "from labrpc.indirect import x",
     **dict.fromkeys(("labrpc.indirect", "tester.relative", "tester.by_name", "tester.lazy", "tester.of_a_test"), ""),
     **dict.fromkeys(("tester.programs.server", "tester.cli", "labrpc.real.clock"), ""),
@@ -169,14 +169,14 @@ def test_a_change_counts_if_a_run_can_reach_it(hash_of, name):
     ids=["a function that is left out", "an import of what is left out", "another import"],
 )
 def test_what_is_left_out_of_a_module_does_not_count(hash_of, before, after, is_same):
-    changed = {name: code.replace(before, after) if ".runs." in name else code for name, code in PROJECT.items()}
+    changed = {name: code.replace(before, after) if ".grading." in name else code for name, code in PROJECT.items()}
     assert (hash_of(changed) == hash_of(PROJECT)) is is_same
 
 
 def test_threads_may_ask_for_it_at_once(hash_of, monkeypatch, tmp_path):
     hash_of(PROJECT)
     monkeypatch.setenv("XDG_CACHE_HOME", str(tmp_path / "empty"))
-    entries = ["tester.direct", "tester.course.runs.worker"] * 4
+    entries = ["tester.direct", "tester.course.grading.worker"] * 4
     with ThreadPoolExecutor(4) as pool:
         found = list(pool.map(fingerprint.without_tests, entries))
     assert found == [fingerprint.without_tests(entry) for entry in entries]
@@ -217,16 +217,16 @@ def covered() -> dict[str, str]:
 def test_help_texts_prompts_pages_the_debugger_and_the_real_clock_do_not_count(covered):
     shown = (
         "labrpc.real",
-        "labrpc.virtual.debugger",
-        "labrpc.virtual.pdb_prompt",
+        "labrpc.analysis.replay.debugger",
+        "labrpc.analysis.replay.pdb_prompt",
         "tester.engine.pytest_",
         "tester.cli",
         "tester.plugin",
-        "tester.tools.replay",
-        "tester.report.timeline.html_page",
+        "tester.commands.replay",
+        "tester.report.drawings.html_page",
         "tester.report.story",
-        "tester.report.timeline.sequence_diagram",
-        "tester.report.timeline.terminal_",
+        "tester.report.drawings.sequence_diagram",
+        "tester.report.drawings.terminal_",
         "tester.porcupine.visualize",
         "tester.report.clues.find_clues",
         "tester.plugin.report",
@@ -238,7 +238,7 @@ def test_help_texts_prompts_pages_the_debugger_and_the_real_clock_do_not_count(c
 @pytest.mark.slow
 @pytest.mark.parametrize(
     ("name", "function", "is_same"),
-    [("tester.course.runs.artefacts", "_pages", True), ("tester.report.failures.evidence", "verdict", False)],
+    [("tester.course.grading.artefacts", "_pages", True), ("tester.report.compose.evidence", "verdict", False)],
 )
 def test_a_verdict_counts_and_its_page_does_not(name, function, is_same):
     code = own_sources()[name].code
@@ -258,12 +258,12 @@ def test_all_that_is_left_out_exists():
 TRACE = """
 import json, sys
 from pathlib import Path
-from tester.course.rules import grading_options
-from tester.course.runs import worker
-from tester.course.runs.jobs_and_outcomes import Job
-from tester.course.runs.run_jobs import outcome_of
+from tester.course.settings import grading_options
+from tester.course.grading import worker
+from tester.course.grading.jobs_and_outcomes import Job
+from tester.course.grading.run_jobs import outcome_of
 from tests.tools.matrix import worker as matrix_worker
-from tester.course.runs.jobs_and_outcomes import Task
+from tester.course.grading.jobs_and_outcomes import Task
 from tester.parts import PARTS
 
 called = set()
@@ -296,7 +296,7 @@ def test_graded_runs_call_only_code_that_counts(covered, tmp_path):
     sources = own_sources()
     ours = [(module, function) for module, function in called if module in sources]
     assert failed == len(broken)
-    assert {"labrpc.virtual.scheduler", "tester.judge.raft_judge", "tester.report.failures.evidence"} <= dict(
+    assert {"labrpc.virtual.scheduler", "tester.judge.raft_judge", "tester.report.compose.evidence"} <= dict(
         ours
     ).keys()
     assert [

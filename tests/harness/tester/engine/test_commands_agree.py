@@ -12,12 +12,12 @@ import pytest
 
 from labrpc.errors import UsageError
 from tester.base.course_parts import use_course
-from tester.course.rules.grading_options import graded_here
-from tester.course.runs.jobs_and_outcomes import Job, Task
-from tester.course.runs.run_jobs import outcome_of
-from tester.course.runs.worker import answer_of
+from tester.course.grading.jobs_and_outcomes import Job, Task
+from tester.course.grading.run_jobs import outcome_of
+from tester.course.grading.worker import answer_of
+from tester.course.settings.grading_options import graded_here
 from tester.engine.graded import graded_tests
-from tester.report.failures.folder import FOLDER, kept
+from tester.report.saved.folder import FOLDER, kept
 from tests.harness.own_pytest import run_in_process, run_tester
 from tests.harness.sandboxed import sandboxed_run
 from tests.tools.matrix import worker as matrix_worker

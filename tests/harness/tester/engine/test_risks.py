@@ -12,16 +12,16 @@ import pytest
 
 from labrpc.base.verdict import RULES, Rule, Verdict
 from tester.clusters.run import Run
-from tester.course.runs.jobs_and_outcomes import Job, Outcome
-from tester.course.runs.worker import answer_of
+from tester.course.grading.jobs_and_outcomes import Job, Outcome
+from tester.course.grading.worker import answer_of
 from tester.engine.attempt import attempt
 from tester.engine.graded import all_tests
 from tester.engine.risks import assess_risk, cost_sentence, earlier_rule, risk_of
-from tester.instructor.planted_changes import ChangedSolution, Replacement
+from tester.instructor.samples.planted_changes import ChangedSolution, Replacement
 from tester.judge.elections import MAJORITY, ONE_LEADER, ONE_VOTE
 from tester.judge.scope import Scope
 from tester.report.causes.earlier_risks import related_risk
-from tester.report.failures.folder import failure_in
+from tester.report.saved.folder import failure_in
 from tests.harness.conftest import ROOT
 from tests.harness.own_pytest import run_in_process, run_tester
 from tests.harness.solutions import NOT_OF_THE_LAB

@@ -13,21 +13,21 @@ from pathlib import Path
 
 import pytest
 
+from labrpc.analysis.replay.recorded_inbox import this_python
 from labrpc.errors import UsageError
-from labrpc.virtual.recorded_inbox import this_python
 from tester.base.course_parts import VARIABLE, use_course
-from tester.course.rules.grading_options import suite_digest
-from tester.course.runs.grades_database import Store
-from tester.course.runs.jobs_and_outcomes import Job
-from tester.course.runs.passed_runs import FILE as PASSED_RUNS
-from tester.course.runs.worker_pool import Limits, Task, Worker
+from tester.course.grading.grades_database import Store
+from tester.course.grading.jobs_and_outcomes import Job
+from tester.course.grading.passed_runs import FILE as PASSED_RUNS
+from tester.course.grading.worker_pool import Limits, Task, Worker
+from tester.course.settings.grading_options import suite_digest
 from tester.engine import code_fingerprint
 from tester.engine.result import Result
 from tester.engine.run_inputs import InputWatch
-from tester.instructor import dask_pool
+from tester.instructor.grade import dask_pool
 from tests.harness.conftest import ROOT
 from tests.harness.own_pytest import outside_of_pytest
-from tests.harness.tester.instructor.dask_cluster import DaskCluster
+from tests.harness.tester.instructor.grade.dask_cluster import DaskCluster
 
 OURS = Path("tests/labs/test_2a_ours.py")
 READS = """

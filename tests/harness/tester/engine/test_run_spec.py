@@ -10,10 +10,10 @@ from pathlib import Path
 import pytest
 
 from tester.clusters.run import Options, Plan
+from tester.commands.replay.request import ReplayRequest
 from tester.engine.run_spec import RunSpec
+from tester.engine.shrinking.shrunk_run_file import ShrunkRun
 from tester.plugin.options import settings_of
-from tester.tools.replay.request import ReplayRequest
-from tester.tools.shrink.shrunk_run_file import ShrunkRun
 from tests.harness.own_pytest import run_tester
 
 TEST = "my tests/test_it.py::TestIt::test_it[a b]"

@@ -13,7 +13,7 @@ from labrpc.errors import UsageError
 from tester.histories.history_file import lines_of, save_history
 from tester.histories.named_models import KNOWN_MODELS
 from tester.porcupine.model import Operation
-from tester.porcupine.ready_models import (
+from tester.porcupine.models.ready_models import (
     KvInput,
     KvOutput,
     RegisterInput,
@@ -21,7 +21,7 @@ from tester.porcupine.ready_models import (
     StringKvInput,
     StringKvOutput,
 )
-from tester.porcupine.transaction_effects import TxnInput
+from tester.porcupine.models.transaction_effects import TxnInput
 from tests.harness.histories import load_history, read_history
 from tests.harness.tester.porcupine.object_histories import OBJECTS
 

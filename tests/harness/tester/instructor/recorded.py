@@ -5,10 +5,10 @@ from __future__ import annotations
 from dataclasses import replace
 
 from tester.course.submission.submission import Submission
-from tester.instructor.term.authors import by_author
-from tester.instructor.term.facts import Facts
-from tester.instructor.term.matching import Matcher
-from tester.instructor.term.read_class import ClassInput, record_download
+from tester.instructor.roster.authors import by_author
+from tester.instructor.roster.facts import Facts
+from tester.instructor.roster.matching import Matcher
+from tester.instructor.roster.read_class import ClassInput, record_download
 
 
 def recorded(course, taken, facts=None, **options):

@@ -9,14 +9,14 @@ from pathlib import Path
 
 import pytest
 
-from tester.course.rules import course_rules, grading_options
-from tester.course.rules.grading_options import graded_here
-from tester.instructor import correct_designs, mutants
+from tester.course.settings import course_rules, grading_options
+from tester.course.settings.grading_options import graded_here
+from tester.instructor.samples import correct_designs, mutants
 from tests.harness.tester.course.a_class import ROOT
 from tests.harness.tester.course.handed_in import make_zip
-from tests.harness.tester.instructor.results.test_feedback import unzipped
-from tests.harness.tester.instructor.term.plain_gradebook import as_stored
-from tests.harness.tester.instructor.test_grade import SECRET, command_line
+from tests.harness.tester.instructor.grade.test_grade import SECRET, command_line
+from tests.harness.tester.instructor.gradebook.test_feedback import unzipped
+from tests.harness.tester.instructor.roster.plain_gradebook import as_stored
 
 pytestmark = pytest.mark.slow
 

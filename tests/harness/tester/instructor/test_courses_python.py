@@ -12,10 +12,10 @@ from pathlib import Path
 
 import pytest
 
+from labrpc.analysis.replay.recorded_inbox import this_python
 from labrpc.errors import UsageError
-from labrpc.virtual.recorded_inbox import this_python
 from raftlab.labs import MARKER, python_of
-from tester.course.rules.course_file import load_course
+from tester.course.settings.course_file import load_course
 from tests.harness.own_pytest import run_tester
 from tests.harness.skips import NotApplicable
 from tests.harness.students_labs import marker_text, plain_release

@@ -15,14 +15,14 @@ import pytest
 from typer.testing import CliRunner
 
 from tester.cli import app
-from tester.course.rules.course_file import load_course
+from tester.course.settings.course_file import load_course
 from tester.course.submission.given_files import as_run, given_paths, own_files
 from tester.course.submission.hand_in import write_hand_in
 from tester.course.submission.imported_modules import imported_modules, module_of
 from tester.course.submission.read_submission import take_folder, uncommitted
 from tester.course.submission.skeleton import skeleton
 from tester.instructor.autograders.gradescope_zip import AutograderSettings, autograder_zip
-from tester.instructor.intake.read_download import take_all
+from tester.instructor.roster.downloads.read_download import take_all
 from tester.parts import LAB_PARTS, packages_of
 from tests.harness.conftest import ROOT
 from tests.harness.students_labs import copy_bytecode, install_harness, students_lab
@@ -152,7 +152,7 @@ def run_in(tree: Path, *arguments: str | Path) -> str:
 
 DIGESTS = """
 import sys
-from tester.instructor.intake.read_download import take_all
+from tester.instructor.roster.downloads.read_download import take_all
 print([each.result.digest for part in sys.argv[2:] for each in take_all([f"{sys.argv[1]}/{part}/class"], parts=[part])])
 """
 DIGESTS_OF_FOLDERS = """

@@ -7,7 +7,7 @@ import pytest
 from tester.clusters.run import Options, Run
 from tester.engine.attempt import attempt
 from tester.engine.graded import graded_test
-from tester.instructor import correct_designs
+from tester.instructor.samples import correct_designs
 from tests.harness.conftest import ROOT
 
 

@@ -9,7 +9,7 @@ import pytest
 
 from labrpc.errors import InvariantViolation
 from tester.engine.graded import graded_tests
-from tester.instructor import correct_designs
+from tester.instructor.samples import correct_designs
 from tests.harness.conftest import ROOT
 from tests.harness.solutions import attempt, changed_reference, plant_mutant
 

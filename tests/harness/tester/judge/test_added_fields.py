@@ -7,8 +7,8 @@ import pytest
 from labrpc.wire.codec import Record
 from tester.judge.commitment import ON_A_MAJORITY, Commitment
 from tester.judge.following import CONSISTENCY_CHECK, Following
-from tester.judge.trace.added_fields import has_cargo
-from tester.judge.trace.raft_exchanges import INSTALL
+from tester.trace.added_fields import has_cargo
+from tester.trace.raft_exchanges import INSTALL
 from tests.harness.tester.judge.listing_wire import ListingWire
 from tests.harness.tester.judge.log_wire import LogWire
 

@@ -14,7 +14,7 @@ from tester.clusters.run import Options
 from tester.engine.attempt import execute
 from tester.engine.graded import all_tests
 from tester.engine.run_spec import RunSpec
-from tester.instructor.planted_changes import Replacement
+from tester.instructor.samples.planted_changes import Replacement
 from tester.judge.clerk_rules import JUSTIFIED_MAYBE
 from tester.judge.graded_rules import MOVE_ANSWERS
 from tester.judge.linearizability import JUSTIFIED_CONFLICT, SERIALIZABLE

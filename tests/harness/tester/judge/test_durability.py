@@ -16,7 +16,7 @@ from tester.clusters.run import Options, Run
 from tester.clusters.service_cluster import ReplicatedKVCluster
 from tester.judge.durability import DurabilityProbe
 from tester.judge.throwaway_server import ThrowawayServer
-from tester.judge.trace.payload_decoding import message_body
+from tester.trace.payload_decoding import message_body
 from tests.harness.conftest import FixedDisturbance
 
 

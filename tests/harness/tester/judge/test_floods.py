@@ -9,8 +9,8 @@ from tester.clusters.raft_cluster import RaftCluster
 from tester.clusters.run import Options, Run
 from tester.engine.attempt import execute
 from tester.engine.run_spec import RunSpec
-from tester.instructor import correct_designs
-from tester.instructor.planted_changes import ChangedSolution, Replacement
+from tester.instructor.samples import correct_designs
+from tester.instructor.samples.planted_changes import ChangedSolution, Replacement
 from tester.judge import raft_judge
 from tests.harness.conftest import ROOT
 from tests.harness.solutions import NOT_OF_THE_LAB, plant

@@ -6,8 +6,8 @@ from labrpc.base.verdict import Verdict
 from tester.clusters.run import Options
 from tester.engine.attempt import execute
 from tester.engine.run_spec import RunSpec
-from tester.instructor import correct_designs
-from tester.instructor.planted_changes import ChangedSolution, Replacement
+from tester.instructor.samples import correct_designs
+from tester.instructor.samples.planted_changes import ChangedSolution, Replacement
 from tester.judge.saved_first import ENTRIES_SAVED, VOTE_SAVED
 from tests.harness.conftest import ROOT
 from tests.harness.solutions import NOT_OF_THE_LAB, changed_reference, plant, plant_mutant

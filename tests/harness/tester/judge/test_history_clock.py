@@ -10,8 +10,8 @@ import pytest
 
 from labrpc.wire.journal import Controlled, Journal
 from tester.judge.history_clock import CallFinder, HistoryClock
-from tester.judge.trace.run_elements import Call
 from tester.porcupine import Operation
+from tester.trace.run_elements import Call
 
 
 def recorded(start, seed):

@@ -20,8 +20,8 @@ from tester.judge.following import (
 from tester.judge.log_matching import ONE_ENTRY, LogMatching
 from tester.judge.raft_check import RaftGroup
 from tester.judge.saved_first import ENTRIES_SAVED, EntriesSaved
-from tester.judge.trace.known_logs import LogEnd
 from tester.judge.up_to_date import UpToDate
+from tester.trace.known_logs import LogEnd
 from tests.harness.tester.judge.listing_wire import ListingWire
 from tests.harness.tester.judge.wire import OTHER_FIELDS
 

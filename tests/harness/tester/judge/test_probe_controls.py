@@ -14,8 +14,8 @@ from labrpc.storage.persister import Contents, MemoryPersister
 from labrpc.wire.codec import Record
 from tester.judge.durability import DurabilityProbe, Recovery
 from tester.judge.throwaway_server import ThrowawayServer
-from tester.judge.trace.payload_decoding import ApplyMsg
-from tester.judge.trace.raft_exchanges import APPEND, VOTE
+from tester.trace.payload_decoding import ApplyMsg
+from tester.trace.raft_exchanges import APPEND, VOTE
 from tests.harness.tester.judge.listing_wire import ListingWire
 
 Fields = dict[str, Any]

@@ -10,7 +10,7 @@ import os
 
 import pytest
 
-from tester.instructor.planted_changes import Replacement
+from tester.instructor.samples.planted_changes import Replacement
 from tester.judge.following import FOLLOWS, KEEPS_ACKNOWLEDGED
 from tester.judge.recoverable import RECOVERABLE
 from tester.judge.saved_first import ENTRIES_SAVED, VOTE_SAVED

@@ -8,8 +8,8 @@ import functools
 import pytest
 
 from labrpc.base.verdict import Rule, Verdict
+from tester.clusters.about import Subject
 from tester.clusters.run import Options
-from tester.clusters.subjects import Subject
 from tester.engine.attempt import execute
 from tester.engine.graded import graded_tests
 from tester.engine.run_spec import RunSpec

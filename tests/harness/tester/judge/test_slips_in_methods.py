@@ -14,7 +14,7 @@ from labrpc.errors import CodeFault
 from tester.clusters.raft_cluster import RaftCluster
 from tester.clusters.run import Run
 from tester.engine.graded import graded_tests
-from tester.instructor.planted_changes import ChangedSolution
+from tester.instructor.samples.planted_changes import ChangedSolution
 from tester.judge.control_results import RESULT_TYPES, checked
 from tester.judge.graded_rules import RIGHT_COUNT, SUBMIT_SUCCEEDS
 from tests.harness.conftest import ROOT

@@ -8,9 +8,9 @@ import pytest
 
 from labrpc.wire.codec import encode
 from labrpc.wire.journal import Booted, Controlled, Faulted, Returned, Saved, Saving, Stopped
-from tester.judge.trace.journal_reader import Reader, read
-from tester.judge.trace.raft_run import RaftRun
 from tester.report.story.listing import listing_of
+from tester.trace.journal_reader import Reader, read
+from tester.trace.raft_run import RaftRun
 from tests.harness.tester.judge.log_wire import LogWire
 from tests.harness.tester.judge.wire import MS, RaftWire
 

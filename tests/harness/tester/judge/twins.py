@@ -18,7 +18,7 @@ from labrpc.base.verdict import Rule, Verdict
 from labrpc.errors import InvariantViolation
 from labrpc.wire.codec import Record, encode
 from labrpc.wire.journal import Applied, Sent
-from tester.judge.trace.payload_decoding import message_body
+from tester.trace.payload_decoding import message_body
 from tests.harness.tester.judge.wire import RaftWire
 from tests.harness.verdicts import golden
 

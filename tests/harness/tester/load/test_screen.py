@@ -6,10 +6,10 @@ import re
 import pytest
 from rich.console import Console
 
-from tester.scenario.load_statistics import LoadStatistics
-from tester.scenario.plans import Step
-from tester.scenario.recoveries import Happened
-from tester.scenario.screen import Moment, Screen, ServerState
+from tester.load.load_statistics import LoadStatistics
+from tester.load.plans import Step
+from tester.load.recoveries import Happened
+from tester.load.screen import Moment, Screen, ServerState
 from tests.harness.verdicts import golden
 
 KILL = Step(at=0, seconds=1, fault="kill", target="leader")

@@ -9,8 +9,8 @@ import pytest
 from labrpc.base.code_rules import IS_IMPLEMENTED, THREADS_SURVIVE
 from tester.judge.elections import ONE_LEADER
 from tester.judge.progress import LEADER_IN_TIME
-from tester.report.failures.folder import RECORDING, kept
-from tester.report.failures.report import Report
+from tester.report.compose.report import Report
+from tester.report.saved.folder import RECORDING, kept
 from tests.harness.conftest import ROOT
 from tests.harness.own_pytest import run_in_process
 

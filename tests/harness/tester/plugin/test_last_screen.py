@@ -16,7 +16,7 @@ import pytest
 from tester.parts import PARTS
 from tester.plugin.last_screen import LastScreen, Opening
 from tester.plugin.watch import WAITING
-from tester.report.failures.report_sections import Sections
+from tester.report.compose.report_sections import Sections
 from tests.harness.audit.failures import CATCHES, failure_of
 from tests.harness.conftest import ROOT
 from tests.harness.own_pytest import run_in_process

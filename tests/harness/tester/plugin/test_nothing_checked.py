@@ -21,6 +21,6 @@ def test_a_check_of_runs_needs_a_run(run_pytest, pytester, option):
 
 def test_a_hunt_whose_only_run_is_given_up_has_checked_nothing(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
-    monkeypatch.setattr("tester.tools.hunt.search.LONG_S", 0.001)
+    monkeypatch.setattr("tester.commands.hunt.search.LONG_S", 0.001)
     code, printed = run_tester("hunt", "2C", "--seed=1", "--seconds=0.001", "--no-dialogues", f"--solution={ROOT}")
     assert (code, "nothing was checked" in printed) == (2, True), printed

@@ -8,14 +8,14 @@ from labrpc.analysis.races.race import distinct
 from labrpc.errors import UsageError
 from tester.base.course_parts import use_course
 from tester.clusters.run import Options
-from tester.course.rules import grading_options
-from tester.course.runs.jobs_and_outcomes import Job
-from tester.course.runs.worker import answer_of
+from tester.course.grading.jobs_and_outcomes import Job
+from tester.course.grading.worker import answer_of
+from tester.course.settings import grading_options
 from tester.engine.attempt import execute
 from tester.engine.result import Result
 from tester.engine.run_spec import RunSpec
 from tester.judge.data_races import NO_RACE
-from tester.report.failures.second_run import second_run
+from tester.report.compose.second_run import second_run
 from tests.harness.courses import rules_in
 from tests.harness.solutions import plant_mutant
 

@@ -88,5 +88,5 @@ def test_each_run_of_a_hunt_has_the_limit(tmp_path, body, fewest_runs, text):
 
 @pytest.mark.slow
 def test_play_has_no_limit_even_if_the_test_is_marked(run):
-    _, limits = run(f"pytest.exit('enough')\n{MARK}", "-p", "tester.plugin.play", "--play=0,0,0,0")
+    _, limits = run(f"pytest.exit('enough')\n{MARK}", "-p", "tester.commands.play.plugin", "--play=0,0,0,0")
     assert limits == [0]

@@ -10,9 +10,9 @@ import pytest
 
 from tester.porcupine import visualize as exported
 from tester.porcupine.checker import check_operations_verbose
-from tester.porcupine.linearization_info import LinearizationInfo
+from tester.porcupine.evidence.linearization_info import LinearizationInfo
 from tester.porcupine.model import CheckResult, Model, NondeterministicModel, Operation
-from tester.porcupine.ready_models import (
+from tester.porcupine.models.ready_models import (
     RegisterInput,
     RegisterOutput,
     StringKvInput,

@@ -5,7 +5,7 @@ from collections import deque
 
 import pytest
 
-from labrpc.hosts.code.deterministic_builtins import OrderedSet
+from labrpc.machine.deterministic_builtins import OrderedSet
 from tester.clusters.cluster import Cluster
 from tester.clusters.run import Options, Run
 from tester.programs.memory_usage import kept_bytes

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from labrpc.base.verdict import Verdict
-from tester.instructor.planted_changes import ChangedSolution, Replacement
+from tester.instructor.samples.planted_changes import ChangedSolution, Replacement
 from tests.harness.conftest import ROOT
 from tests.harness.solutions import NOT_OF_THE_LAB, attempt
 from tests.harness.verdicts import golden

@@ -6,7 +6,7 @@ import pytest
 
 from labrpc.base.code_rules import NO_MISUSE
 from labrpc.base.verdict import Verdict
-from tester.instructor.planted_changes import ChangedSolution, Replacement
+from tester.instructor.samples.planted_changes import ChangedSolution, Replacement
 from tests.harness.conftest import ROOT
 from tests.harness.solutions import NOT_OF_THE_LAB, attempt, plant_mutant
 from tests.harness.verdicts import assert_breaks, golden

@@ -15,7 +15,7 @@ from pathlib import Path
 import pytest
 
 from tester.engine.pytest_command import start_pytest
-from tester.instructor import mutants
+from tester.instructor.samples import mutants
 from tester.parts import PARTS
 from tests.harness.own_pytest import outside_of_pytest
 from tests.harness.rebuilt_reports import RebuiltReport, case_of_mutant, with_relative_paths

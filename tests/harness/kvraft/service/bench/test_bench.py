@@ -16,8 +16,8 @@ from unittest import mock
 
 import pytest
 
-from kvraft.bench.report import _remarks
 from kvraft.load import Load, Recorded, Result, Second
+from kvraft.service.bench.report import _remarks
 from tests.harness.kvraft.conftest import ROOT, environment, kvraft, kvraft_process, processes_of
 from tests.harness.waiting import eventually
 
@@ -98,7 +98,7 @@ def test_a_cluster_of_its_own(tmp_path):
 def under_way(tmp_path: Path, *arguments: str) -> Iterator[subprocess.Popen[str]]:
     """Runs `kvraft bench`, with the nodes' data in `tmp_path`, and waits until the nodes run."""
     # Under nohup, SIGHUP is ignored in the tests and in all processes that they start.
-    program = "import signal, kvraft.cli\nsignal.signal(signal.SIGHUP, signal.SIG_DFL)\nkvraft.cli.main()"
+    program = "import signal, kvraft.service.cli\nsignal.signal(signal.SIGHUP, signal.SIG_DFL)\nkvraft.cli.main()"
     command = [sys.executable, "-c", program, "bench", *QUICK, *arguments, "--data", str(tmp_path / "data")]
     pipe = subprocess.PIPE
     with subprocess.Popen(command, stdout=pipe, stderr=pipe, text=True, env=environment(), cwd=ROOT) as process:

@@ -8,11 +8,11 @@ import itertools
 
 import pytest
 
-from kvraft.scenarios.proxy import Conditions, Proxy
 from kvraft.service import AsyncClient
 from kvraft.service.client import route, watching
 from kvraft.service.client.route import ATTEMPT_SECONDS
 from kvraft.service.consensus.timing import Timing
+from kvraft.service.scenarios.proxy import Conditions, Proxy
 from tests.harness.kvraft.conftest import on_loop
 
 pytestmark = pytest.mark.slow

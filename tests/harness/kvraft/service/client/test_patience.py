@@ -8,13 +8,13 @@ from types import SimpleNamespace
 import pytest
 
 from kvraft.rpc import Err
-from kvraft.scenarios.disk import BadDisk, FaultyFiles
 from kvraft.service import Client, Unavailable
 from kvraft.service import kvraft_pb2 as pb
 from kvraft.service.client import route
 from kvraft.service.client.route import ATTEMPT_SECONDS, MOST_PATIENCE_SECONDS, Route
 from kvraft.service.client.stream import Stream
 from kvraft.service.consensus.timing import Timing
+from kvraft.service.scenarios.disk import BadDisk, FaultyFiles
 from tests.harness.kvraft.conftest import on_loop
 from tests.harness.kvraft.service.client.pretender import pretender
 from tests.harness.waiting import eventually

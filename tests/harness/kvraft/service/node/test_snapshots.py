@@ -13,9 +13,9 @@ from unittest import mock
 
 import pytest
 
-from kvraft.scenarios.disk import BadDisk, FaultyFiles
 from kvraft.service import Listener, Node
 from kvraft.service.consensus.log_store import LogStore, SnapshotFile
+from kvraft.service.scenarios.disk import BadDisk, FaultyFiles
 from labrpc import decode
 from labrpc.storage.files import Files, RealFiles
 from raft.messages import AppendEntriesArgs, AppendEntriesReply, InstallSnapshotArgs, LogEntry

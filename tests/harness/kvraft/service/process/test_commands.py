@@ -275,9 +275,11 @@ def test_help_lists_every_command_and_a_misspelt_one_is_refused():
 
 @pytest.mark.slow
 def test_a_node_imports_nothing_that_only_other_commands_need():
-    program = "import sys, kvraft.cli; kvraft.cli.make_app('serve'); print(*sys.modules)"
+    program = "import sys, kvraft.service.cli; kvraft.service.cli.make_app('serve'); print(*sys.modules)"
     done = subprocess.run([sys.executable, "-c", program], capture_output=True, text=True, cwd=ROOT, check=True)
-    assert not {"rich", "tester", "kvraft.bench", "kvraft.load", "kvraft.scenarios"} & set(done.stdout.split())
+    assert not {"rich", "tester", "kvraft.service.bench", "kvraft.load", "kvraft.service.scenarios"} & set(
+        done.stdout.split()
+    )
 
 
 @pytest.mark.slow

@@ -7,7 +7,7 @@ import sys
 
 import pytest
 
-from kvraft.grpc_environment import grpc_environment
+from kvraft.service.grpc_environment import grpc_environment
 from tests.harness.kvraft.conftest import environment
 
 pytestmark = pytest.mark.slow

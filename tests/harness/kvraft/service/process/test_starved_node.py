@@ -53,7 +53,14 @@ def start(tmp_path, unused_address, patient_clients):
 
         def start_node(*options, prelude="", stderr):
             address = unused_address()
-            command = [sys.executable, "-c", f"{prelude}\nfrom kvraft.cli import main\nmain()", "serve", "--id", "0"]
+            command = [
+                sys.executable,
+                "-c",
+                f"{prelude}\nfrom kvraft.service.cli import main\nmain()",
+                "serve",
+                "--id",
+                "0",
+            ]
             command += ["--peers", address, "--data", str(tmp_path / "data"), *options]
             process = stack.enter_context(subprocess.Popen(command, stderr=stderr, env=environment()))
             stack.callback(process.kill)

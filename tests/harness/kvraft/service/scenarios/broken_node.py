@@ -10,9 +10,9 @@ import os
 import sys
 
 from kvraft.rpc import Err, PutArgs, PutReply
-from kvraft.scenarios import faulty_node as program
 from kvraft.service import Node, Operation
 from kvraft.service.node.service_store import ServiceStore
+from kvraft.service.scenarios import faulty_node as program
 
 _put, _submit = ServiceStore.put, Node.submit
 

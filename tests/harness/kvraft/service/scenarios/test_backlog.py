@@ -11,16 +11,16 @@ import pytest
 from rich.console import Console
 
 from kvraft.load import Recorded, Second
-from kvraft.scenarios.display import moment_of, print_outcome
-from kvraft.scenarios.driver import Options, Run
-from kvraft.scenarios.network import Counts
-from kvraft.scenarios.recording import Recording
-from kvraft.scenarios.verdict import Checked
-from tester.scenario.outcome import Outcome, Promise
-from tester.scenario.plans import SCENARIOS, Step
-from tester.scenario.recoveries import Happened
-from tester.scenario.report import report_html
-from tester.scenario.screen import Screen
+from kvraft.service.scenarios.display import moment_of, print_outcome
+from kvraft.service.scenarios.driver import Options, Run
+from kvraft.service.scenarios.network import Counts
+from kvraft.service.scenarios.recording import Recording
+from kvraft.service.scenarios.verdict import Checked
+from tester.load.outcome import Outcome, Promise
+from tester.load.plans import SCENARIOS, Step
+from tester.load.recoveries import Happened
+from tester.load.report import report_html
+from tester.load.screen import Screen
 
 RATE, SECONDS, BEGAN = 10, 20, 100.0
 ANSWER_SECONDS = 0.005

@@ -9,7 +9,7 @@ from collections.abc import Awaitable, Callable
 
 import pytest
 
-from kvraft.scenarios.proxy import Conditions, Proxy
+from kvraft.service.scenarios.proxy import Conditions, Proxy
 
 Test = Callable[[Proxy, "Far", str], Awaitable[None]]
 

@@ -14,9 +14,9 @@ from unittest import mock
 
 import pytest
 
-from kvraft.scenarios.clock import SkewedClock
-from kvraft.scenarios.disk import BadDisk, FaultyFiles
-from kvraft.scenarios.nodes import NodeProgram, Nodes, Seen
+from kvraft.service.scenarios.clock import SkewedClock
+from kvraft.service.scenarios.disk import BadDisk, FaultyFiles
+from kvraft.service.scenarios.nodes import NodeProgram, Nodes, Seen
 from tests.harness.kvraft.conftest import ROOT
 from tests.harness.waiting import eventually
 

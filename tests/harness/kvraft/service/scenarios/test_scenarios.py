@@ -23,24 +23,24 @@ from typer.testing import CliRunner
 
 from kvraft.load import Histogram, Recorded, Second
 from kvraft.rpc import Err
-from kvraft.scenarios import driver
-from kvraft.scenarios.commands import run_scenario
-from kvraft.scenarios.display import moment_of
-from kvraft.scenarios.driver import Options, Run
-from kvraft.scenarios.faults import FAULTS, Fault, describe
-from kvraft.scenarios.network import Counts
-from kvraft.scenarios.nodes import NodeProgram, Nodes, Seen
-from kvraft.scenarios.recording import Recording
-from kvraft.scenarios.recovery_promise import held_up_for, promise_of_recovery
-from kvraft.scenarios.verdict import Checked, check
 from kvraft.service.client import Unavailable
+from kvraft.service.scenarios import driver
+from kvraft.service.scenarios.commands import run_scenario
+from kvraft.service.scenarios.display import moment_of
+from kvraft.service.scenarios.driver import Options, Run
+from kvraft.service.scenarios.faults import FAULTS, Fault, describe
+from kvraft.service.scenarios.network import Counts
+from kvraft.service.scenarios.nodes import NodeProgram, Nodes, Seen
+from kvraft.service.scenarios.recording import Recording
+from kvraft.service.scenarios.recovery_promise import held_up_for, promise_of_recovery
+from kvraft.service.scenarios.verdict import Checked, check
 from labrpc.errors import HarnessError
 from tester.cli import app
-from tester.scenario.outcome import Outcome, Promise
-from tester.scenario.plans import SCENARIOS, Step, make_plan
-from tester.scenario.recoveries import Happened, calm_seconds, judge_recoveries
-from tester.scenario.report import report_html
-from tester.scenario.screen import Screen
+from tester.load.outcome import Outcome, Promise
+from tester.load.plans import SCENARIOS, Step, make_plan
+from tester.load.recoveries import Happened, calm_seconds, judge_recoveries
+from tester.load.report import report_html
+from tester.load.screen import Screen
 from tests.harness.kvraft.conftest import ROOT, environment, kvraft, processes_of
 from tests.harness.pages import HOSTILE, IN_LIGHT_AND_DARK, Page, assert_loads_nothing
 from tests.harness.waiting import eventually
@@ -485,7 +485,7 @@ def test_a_broken_store_is_found_out(tmp_path, monkeypatch, mistake, broken, cap
         rate=120,
         keys=8,
         election=(0.4, 0.8),
-        module="tests.harness.kvraft.scenarios.broken_node",
+        module="tests.harness.kvraft.service.scenarios.broken_node",
     )
     outcome = run_scenario("partition-leader", options)
     found = {promise.name for promise in outcome.promises if not promise.kept}

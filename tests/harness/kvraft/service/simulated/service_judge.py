@@ -46,11 +46,11 @@ from tester.judge.following import Following
 from tester.judge.log_matching import SAME_PREFIX, LogMatching
 from tester.judge.raft_check import Check, RaftGroup
 from tester.judge.saved_first import ENTRIES_SAVED, TERM_SAVED, VOTE_SAVED, TermsSaved
-from tester.judge.trace.payload_decoding import ApplyMsg, message_body
-from tester.judge.trace.raft_exchanges import APPEND, INSTALL, VOTE, Append, Vote
-from tester.judge.trace.raft_trace import RaftTrace
-from tester.judge.trace.run_elements import Message
 from tester.judge.up_to_date import UpToDate
+from tester.trace.payload_decoding import ApplyMsg, message_body
+from tester.trace.raft_exchanges import APPEND, INSTALL, VOTE, Append, Vote
+from tester.trace.raft_trace import RaftTrace
+from tester.trace.run_elements import Message
 
 ONE_CHANGE = Rule(
     "one-change",

@@ -12,14 +12,14 @@ from collections.abc import Mapping, Sequence
 from pathlib import Path
 from typing import Any
 
-from labrpc.hosts.code.project import Project
+from labrpc.base.project import Project
 from labrpc.storage.file_system.disks import Disks
 from tester.clusters.cluster import Cluster
 from tester.clusters.run import Run
 from tester.judge.history_clock import HistoryClock
 from tester.judge.linearizability import NotLinearizable, refutation_of
-from tester.judge.trace.journal_reader import read
 from tester.porcupine import KvInput, KvOutput, Model, Operation, kv_model
+from tester.trace.journal_reader import read
 from tests.harness.conftest import ROOT
 from tests.harness.kvraft.service.simulated.service_judge import ServiceJudge
 

@@ -11,7 +11,7 @@ from labrpc.analysis.recording.machine_states import MachineState
 from labrpc.analysis.recording.recording import Change, Origin
 from labrpc.analysis.recording.state_copies import NOT_COMPARED, Instance
 from labrpc.analysis.recording.trail import Received, Seen, Trail
-from labrpc.hosts.code.bundle import CodeBundle
+from labrpc.compiler.bundle import CodeBundle
 
 
 def new_recorder():

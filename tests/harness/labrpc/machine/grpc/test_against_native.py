@@ -12,7 +12,7 @@ from pathlib import Path
 
 import pytest
 
-from labrpc.hosts.code.libraries.grpcio import NEWEST_TESTED, OLDEST_TESTED
+from labrpc.machine.libraries.grpcio import NEWEST_TESTED, OLDEST_TESTED
 from tester.clusters.own.find_project import ProjectSettings
 from tester.clusters.own_cluster import OwnCluster, Script
 from tester.clusters.run import Options, Run

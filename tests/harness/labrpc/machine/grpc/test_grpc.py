@@ -12,7 +12,7 @@ from labrpc.errors import CodeFault
 from tester.clusters.own.find_project import ProjectSettings
 from tester.clusters.own_cluster import OwnCluster, Script
 from tester.clusters.run import Options, Run
-from tester.judge.trace.journal_reader import read
+from tester.trace.journal_reader import read
 
 
 def notes_of(cluster):

@@ -5,8 +5,8 @@ import shutil
 
 import pytest
 
-from tester.judge.trace.journal_reader import read
 from tester.report.story.listing import listing_of
+from tester.trace.journal_reader import read
 from tests.harness.conftest import ROOT
 from tests.harness.docs.documents import run
 from tests.harness.report_reading import flattened

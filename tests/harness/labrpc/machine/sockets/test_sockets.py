@@ -11,8 +11,8 @@ from labrpc.errors import CodeFault
 from tester.clusters.own.find_project import ProjectSettings
 from tester.clusters.own_cluster import OwnCluster, Script
 from tester.clusters.run import Options, Run
-from tester.judge.trace.journal_reader import read
 from tester.report.story.listing import listing_of
+from tester.trace.journal_reader import read
 
 HERE = Path(__file__).parent
 pytestmark = pytest.mark.filterwarnings("error")

@@ -14,7 +14,7 @@ from unittest import mock
 import msgspec
 import pytest
 
-from labrpc.hosts.code.bundle import CodeBundle, _output_only
+from labrpc.compiler.bundle import CodeBundle, _output_only
 from labrpc.virtual.host import Host
 from labrpc.wire.frames import Diagnosis, HostSettings, InboxItem, Output, SetClock
 
@@ -69,7 +69,7 @@ def run(tmp_path: Path) -> Iterator[Run]:
                 (root / path).parent.mkdir(parents=True, exist_ok=True)
                 (root / path).write_text(textwrap.dedent(text))
             # These programs print their results, so their state must take time, as that of a user's project does.
-            with mock.patch("labrpc.hosts.code.bundle._output_only", lambda program, *_: _output_only(program, True)):
+            with mock.patch("labrpc.compiler.bundle._output_only", lambda program, *_: _output_only(program, True)):
                 bundles[repr(texts)] = CodeBundle.build(root, {})
         settings = HostSettings(name, 1, seed.to_bytes(16, "big"), name, [], mean_gap, 1_000_000, 0, 1 << 20)
         host = Host(msgspec.structs.replace(settings, **more), bundles[repr(texts)])

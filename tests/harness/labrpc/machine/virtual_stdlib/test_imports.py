@@ -8,8 +8,8 @@ import sys
 
 import pytest
 
-from labrpc.hosts.code import allowed_modules
-from tests.harness.labrpc.virtual.stdlib.conftest import Run
+from labrpc.machine import allowed_modules
+from tests.harness.labrpc.machine.virtual_stdlib.conftest import Run
 from tests.harness.skips import NotApplicable
 
 

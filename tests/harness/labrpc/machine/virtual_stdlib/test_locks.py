@@ -6,7 +6,7 @@ import threading
 
 import pytest
 
-from tests.harness.labrpc.virtual.stdlib.conftest import QUANTUM_NS, SECOND, Run
+from tests.harness.labrpc.machine.virtual_stdlib.conftest import QUANTUM_NS, SECOND, Run
 
 
 @pytest.mark.parametrize(

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from tests.harness.labrpc.virtual.stdlib.conftest import Run
+from tests.harness.labrpc.machine.virtual_stdlib.conftest import Run
 
 
 def test_shutting_down_a_queue_wakes_waiting_threads(run: Run) -> None:

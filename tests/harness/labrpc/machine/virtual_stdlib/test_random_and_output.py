@@ -7,7 +7,7 @@ import sys
 
 import pytest
 
-from tests.harness.labrpc.virtual.stdlib.conftest import Run
+from tests.harness.labrpc.machine.virtual_stdlib.conftest import Run
 from tests.harness.skips import NotApplicable
 
 DRAWS = """

@@ -10,7 +10,7 @@ from labrpc.errors import UsageError
 from labrpc.simulation.disturbance import Disturbance
 from tester.clusters.raft_cluster import RaftCluster
 from tester.clusters.run import Options, Plan, Run
-from tests.harness.labrpc.virtual.stdlib.conftest import Run as RunsCode
+from tests.harness.labrpc.machine.virtual_stdlib.conftest import Run as RunsCode
 
 AT_LOCKS = {"locks_between_stalls": 3, "longest_stall_ns": 1_000_000}
 

@@ -7,7 +7,7 @@ import gc
 import pytest
 
 from labrpc.wire.frames import Output
-from tests.harness.labrpc.virtual.stdlib.conftest import QUANTUM_NS, SECOND, Run
+from tests.harness.labrpc.machine.virtual_stdlib.conftest import QUANTUM_NS, SECOND, Run
 
 
 def test_names_and_numbers_of_threads_depend_only_on_the_order_of_events(run: Run) -> None:

@@ -7,9 +7,9 @@ import time as real_time
 
 import pytest
 
-from labrpc.virtual import stdlib
+from labrpc.machine import virtual_stdlib as stdlib
 from labrpc.wire.frames import SetClock
-from tests.harness.labrpc.virtual.stdlib.conftest import SECOND, Run
+from tests.harness.labrpc.machine.virtual_stdlib.conftest import SECOND, Run
 
 
 @pytest.mark.slow

@@ -15,8 +15,8 @@ from typing import Any
 
 import pytest
 
-from labrpc.hosts.code.bundle import CodeBundle
-from labrpc.hosts.code.project import Project
+from labrpc.base.project import Project
+from labrpc.compiler.bundle import CodeBundle
 from labrpc.storage.file_system.folder import Folder
 from labrpc.storage.file_system.tree import Tree
 from labrpc.virtual.host import Host

@@ -14,7 +14,7 @@ from labrpc.wire.frames import Boot, DiskChange
 from labrpc.wire.journal import Faulted
 from tester.clusters.run import Options, Plan, Run
 from tester.clusters.storm.moments import Moments
-from tester.report.timeline.decisions_in_words import describe
+from tester.report.drawings.decisions_in_words import describe
 from tests.harness.labrpc.storage.file_system.conftest import restart
 
 SYNC = "def sync(path): fd = os.open(path, os.O_RDONLY); os.fsync(fd); os.close(fd)\n"

@@ -266,7 +266,7 @@ def test_another_vfs_is_refused(shells, tmp_path):
 
 
 def test_without_the_vfs_files_are_refused(shells, tmp_path, monkeypatch):
-    monkeypatch.setitem(sys.modules, "labrpc.hosts.code.stdlib.sqlite_vfs", None)
+    monkeypatch.setitem(sys.modules, "labrpc.machine.stdlib.sqlite_vfs", None)
     server, path = shells().server(0), str(tmp_path / "a.db")
     attach = f"result = outcome(lambda: connect(':memory:').execute('attach ? as b', [{path!r}]))"
 

@@ -14,9 +14,9 @@ from tester.clusters.storm import CLIENTS_BEAR, FAULTS, Storm
 from tester.clusters.storm.mix import Act
 from tester.engine.attempt import Attempt
 from tester.engine.graded import graded_test
+from tester.engine.shrinking.delta_debugging import Budget
+from tester.engine.shrinking.run import shrink_run
 from tester.judge.linearizability import LINEARIZABLE
-from tester.tools.shrink.delta_debugging import Budget
-from tester.tools.shrink.run import shrink_run
 from tests.harness.tester.clusters.storm.storms import CLIENT, PROBE, kind_of, own_cluster, probes, steps_of
 from tests.harness.verdicts import assert_breaks, golden_error
 

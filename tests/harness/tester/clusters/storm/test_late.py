@@ -10,13 +10,13 @@ from tester.clusters.run import Plan, reference_root
 from tester.clusters.storm import Storm
 from tester.engine.attempt import Attempt
 from tester.engine.graded import graded_test
-from tester.instructor import mutants
-from tester.instructor.planted_changes import ChangedSolution, Replacement
+from tester.engine.shrinking.delta_debugging import Budget
+from tester.engine.shrinking.run import shrink_run
+from tester.instructor.samples import mutants
+from tester.instructor.samples.planted_changes import ChangedSolution, Replacement
 from tester.judge.clerk_rules import CERTAIN_NO_KEY
 from tester.judge.linearizability import LINEARIZABLE
 from tester.porcupine import CheckResult, KvInput, KvOutput, Operation, check_operations, kv_model, with_late_puts
-from tester.tools.shrink.delta_debugging import Budget
-from tester.tools.shrink.run import shrink_run
 from tests.harness.tester.clusters.storm.storms import PROBE, kind_of, probes, steps_of
 from tests.harness.verdicts import assert_breaks, golden_error
 

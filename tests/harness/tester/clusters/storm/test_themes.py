@@ -16,7 +16,7 @@ from tester.clusters.storm import Storm
 from tester.clusters.storm.faults import Lasting
 from tester.clusters.storm.mix import Act
 from tester.clusters.storm.themes import BACKLOG, COMEBACK, STREAKS, THEMES
-from tester.judge.trace.payload_decoding import message_body
+from tester.trace.payload_decoding import message_body
 from tests.harness.tester.clusters.storm.storms import QuietDisturbance, probes
 
 

@@ -8,8 +8,8 @@ import shlex
 import pytest
 
 from tester.clusters.run import Options
-from tester.tools.dialogues.script import Script, Step
-from tester.tools.dialogues.search import Search
+from tester.commands.dialogues.script import Script, Step
+from tester.commands.dialogues.search import Search
 from tests.harness.own_pytest import run_tester
 from tests.harness.solutions import plant_mutant
 from tests.safe_changes.of_raft import RAFT

@@ -14,14 +14,14 @@ from labrpc.base.code_rules import HANDLERS_RETURN
 from labrpc.base.verdict import Verdict
 from labrpc.wire.codec import Record
 from tester.clusters.run import Options
-from tester.instructor import correct_designs
-from tester.judge.trace.source_lines import SourceLines
-from tester.tools.dialogues.forms import Form
-from tester.tools.dialogues.learning import run_body
-from tester.tools.dialogues.lone_server import LoneServer
-from tester.tools.dialogues.peers import Peers
-from tester.tools.dialogues.script import Script, Step, draw_script
-from tester.tools.dialogues.search import Search
+from tester.commands.dialogues.forms import Form
+from tester.commands.dialogues.learning import run_body
+from tester.commands.dialogues.lone_server import LoneServer
+from tester.commands.dialogues.peers import Peers
+from tester.commands.dialogues.script import Script, Step, draw_script
+from tester.commands.dialogues.search import Search
+from tester.instructor.samples import correct_designs
+from tester.trace.source_lines import SourceLines
 from tests.harness.conftest import ROOT
 from tests.harness.own_pytest import run_tester
 from tests.harness.solutions import changed_reference, plant, plant_mutant

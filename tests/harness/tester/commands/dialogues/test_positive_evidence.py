@@ -10,9 +10,9 @@ import pytest
 
 from labrpc.base.verdict import RULES
 from tester.clusters.run import Options
-from tester.tools.dialogues.report import report
-from tester.tools.dialogues.script import Script, Step, draw_script
-from tester.tools.dialogues.search import Search
+from tester.commands.dialogues.report import report
+from tester.commands.dialogues.script import Script, Step, draw_script
+from tester.commands.dialogues.search import Search
 from tests.harness.marks import weekly
 from tests.harness.solutions import NOT_OF_THE_LAB
 from tests.harness.verdicts import golden

@@ -3,7 +3,7 @@
 import pytest
 from msgspec.structs import replace
 
-from tester.tools.hunt.search import Hunt
+from tester.commands.hunt.search import Hunt
 
 __all__ = ["charge_each_run"]
 

@@ -15,23 +15,23 @@ from msgspec.structs import replace
 from labrpc.base.child_processes import start_python
 from labrpc.base.code_rules import FIGURE_2, IS_IMPLEMENTED
 from tester.clusters.run import Options
+from tester.commands.hunt.never_ran import never_ran
+from tester.commands.hunt.placements import Placements, faults_of
+from tester.commands.hunt.search import LONG_S, Hunt
+from tester.commands.hunt.seeds import Seeds
+from tester.commands.hunt.suspects import Suspects
+from tester.commands.hunt.trials import Target, Trial, TrialResult
 from tester.engine.graded import graded_test, graded_tests
 from tester.engine.interrupts import TIME_LIMIT
-from tester.instructor import correct_designs
+from tester.engine.shrinking.shrunk_run_file import ShrunkRun
+from tester.instructor.samples import correct_designs
 from tester.judge.elections import NO_LATE_REQUEST
-from tester.report.failures.folder import kept
-from tester.tools.hunt.never_ran import never_ran
-from tester.tools.hunt.placements import Placements, faults_of
-from tester.tools.hunt.search import LONG_S, Hunt
-from tester.tools.hunt.seeds import Seeds
-from tester.tools.hunt.suspects import Suspects
-from tester.tools.hunt.trials import Target, Trial, TrialResult
-from tester.tools.shrink.shrunk_run_file import ShrunkRun
+from tester.report.saved.folder import kept
 from tests.harness.conftest import ROOT
 from tests.harness.own_pytest import run_in_process, run_tester
 from tests.harness.report_reading import flattened
 from tests.harness.solutions import changed_reference, plant, plant_mutant
-from tests.harness.tester.tools.hunt.fixed_cost import charge_each_run
+from tests.harness.tester.commands.hunt.fixed_cost import charge_each_run
 
 # ------------------------------------------------------------------ which runs are made
 

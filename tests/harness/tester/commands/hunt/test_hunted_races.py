@@ -9,12 +9,12 @@ import pytest
 
 from labrpc.wire.frames import StalledLine
 from tester.clusters.run import Options, Plan
+from tester.commands.hunt.search import Hunt
+from tester.commands.hunt.seeds import Seeds
+from tester.commands.hunt.trials import Target, TrialResult
 from tester.engine.attempt import execute
 from tester.engine.run_spec import RunSpec
-from tester.report.failures.folder import kept
-from tester.tools.hunt.search import Hunt
-from tester.tools.hunt.seeds import Seeds
-from tester.tools.hunt.trials import Target, TrialResult
+from tester.report.saved.folder import kept
 from tests.harness.conftest import ROOT
 from tests.harness.own_pytest import run_in_process, run_tester
 

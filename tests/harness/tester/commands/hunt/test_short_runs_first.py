@@ -7,9 +7,9 @@ from collections import Counter
 
 import pytest
 
-from tester.tools.hunt.search import Hunt
-from tester.tools.hunt.seeds import Seeds
-from tester.tools.hunt.trials import Target, TrialResult
+from tester.commands.hunt.search import Hunt
+from tester.commands.hunt.seeds import Seeds
+from tester.commands.hunt.trials import Target, TrialResult
 
 
 def costs_of(part, tests=12, seed=0):

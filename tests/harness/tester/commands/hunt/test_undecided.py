@@ -7,12 +7,12 @@ import shlex
 
 import pytest
 
-from tester.tools.hunt.placements import Placements
-from tester.tools.hunt.search import Hunt
-from tester.tools.hunt.seeds import Seeds
-from tester.tools.hunt.trials import Target, TrialResult
+from tester.commands.hunt.placements import Placements
+from tester.commands.hunt.search import Hunt
+from tester.commands.hunt.seeds import Seeds
+from tester.commands.hunt.trials import Target, TrialResult
 from tests.harness.own_pytest import run_in_process, run_tester
-from tests.harness.tester.tools.hunt.fixed_cost import charge_each_run
+from tests.harness.tester.commands.hunt.fixed_cost import charge_each_run
 
 STORM = Target("test_storm")
 HARD = "many operations", "do fewer"

@@ -8,7 +8,7 @@ import pytest
 
 from tests.harness.conftest import ROOT
 from tests.harness.pages import LAPTOP, settle
-from tests.harness.tester.tools.play.test_play_page import playing, request
+from tests.harness.tester.commands.play.test_play_page import playing, request
 
 pytestmark = pytest.mark.slow
 

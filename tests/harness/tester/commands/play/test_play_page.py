@@ -13,7 +13,7 @@ from urllib.parse import urlsplit
 
 import pytest
 
-from tester.tools.play.server import _Handler, _Http
+from tester.commands.play.server import _Handler, _Http
 from tests.harness.conftest import ROOT
 from tests.harness.pages import chart_texts, overlaps
 from tests.harness.report_reading import flattened

@@ -12,14 +12,14 @@ import pytest
 from labrpc.errors import UsageError
 from labrpc.wire.journal import Applied, Delivered, Dropped
 from tester.clusters.run import Options, Run, Stretch
+from tester.commands.play.saved_test import save_test, step
+from tester.commands.play.scenes import SCENES
+from tester.commands.play.server import open_scene
+from tester.commands.play.session import Opening, Session, new_cluster
+from tester.commands.play.view import view_of
 from tester.engine.graded import graded_test
-from tester.instructor.correct_designs import load_all
-from tester.tools.play.opening import inside_a_test, new_story
-from tester.tools.play.saved_test import save_test, step
-from tester.tools.play.scenes import SCENES
-from tester.tools.play.server import open_scene
-from tester.tools.play.session import Opening, Session, new_cluster
-from tester.tools.play.view import view_of
+from tester.engine.plays.opening import inside_a_test, new_story
+from tester.instructor.samples.correct_designs import load_all
 from tests.harness.conftest import ROOT
 from tests.harness.solutions import plant, plant_mutant
 
@@ -204,7 +204,7 @@ def test_the_scenes_show_the_papers_figures_on_every_correct_raft(play, tmp_path
     shown = {}
     for name in SCENES:
         is_drawn = design == "reference" or not name.startswith("figure-")
-        monkeypatch.setattr("tester.tools.play.session.Stretch", Stretch if is_drawn else lambda *_: None)
+        monkeypatch.setattr("tester.commands.play.session.Stretch", Stretch if is_drawn else lambda *_: None)
         open_scene(session, name)
         shown[name] = [(logs, is_drawn and roles(session)) for logs in to_the_end(session)]
         assert session.verdict is None
@@ -219,7 +219,7 @@ def test_the_scenes_show_the_papers_figures_on_every_correct_raft(play, tmp_path
 
 @pytest.mark.slow
 def test_with_a_no_op_the_scene_of_figure_8_keeps_the_old_entry(play, tmp_path, monkeypatch):
-    monkeypatch.setattr("tester.tools.play.session.Stretch", lambda *_: None)
+    monkeypatch.setattr("tester.commands.play.session.Stretch", lambda *_: None)
     session = play(plant(next(each for each in load_all(ROOT) if each.name == "no-op"), tmp_path))
     open_scene(session, "figure-8")
     assert list(to_the_end(session))[-1][:3] == ["11224"] * 3

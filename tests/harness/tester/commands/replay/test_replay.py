@@ -10,19 +10,19 @@ import sys
 import pytest
 from typer.testing import CliRunner
 
+from labrpc.analysis.replay.debugger import Break
+from labrpc.analysis.replay.recorded_inbox import Inbox, InboxHead, RecordingMachines, Stepped, _compare, replay_alone
 from labrpc.errors import RunLimitExceeded, UsageError
-from labrpc.virtual.debugger import Break
 from labrpc.virtual.in_process_machines import InProcessMachines
-from labrpc.virtual.recorded_inbox import Inbox, InboxHead, RecordingMachines, Stepped, _compare, replay_alone
 from labrpc.virtual.step_machine import Step
 from labrpc.wire import frames
 from labrpc.wire.journal import Journal
 from tester.cli import app
 from tester.clusters.raft_cluster import RaftCluster
 from tester.clusters.run import Options, Run
+from tester.commands.replay.breakpoints import parse_break
+from tester.commands.replay.server_trace import both_in_words
 from tester.judge.elections import ONE_VOTE
-from tester.tools.replay.breakpoints import parse_break
-from tester.tools.replay.server_trace import both_in_words
 from tests.harness.conftest import ROOT
 from tests.harness.own_pytest import outside_of_pytest, run_tester
 from tests.harness.report_reading import flattened

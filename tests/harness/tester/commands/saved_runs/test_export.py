@@ -21,15 +21,15 @@ from rich.console import Console
 from labrpc.wire.codec import EnumRecord, Record, decode_record, encode
 from labrpc.wire.journal import Applied, Event, Journal
 from tester import cli
+from tester.commands.saved_runs.export import export
+from tester.commands.saved_runs.export_jsonl import lines, schema
 from tester.judge.old_verdicts import read_old_verdict
-from tester.judge.trace.journal_reader import read
-from tester.report.failures.export import export
-from tester.report.failures.export_jsonl import lines, schema
-from tester.report.failures.find_run import find_run
-from tester.report.failures.folder import FOLDER, Failure
-from tester.report.timeline.perfetto import trace_lines
+from tester.report.drawings.perfetto import trace_lines
+from tester.report.saved.find_run import find_run
+from tester.report.saved.folder import FOLDER, Failure
+from tester.trace.journal_reader import read
 from tests.harness.journals import journal_of, written
-from tests.harness.tester.report.failures.exported_runs import RUNS, SMALL
+from tests.harness.tester.commands.saved_runs.exported_runs import RUNS, SMALL
 
 DOCS = Path(__file__).parents[5] / "docs"
 FAILURE = Failure(test="test_x", seed=7, text="it broke", virtual_seconds=1.5, journal_hash="ab", replay="pytest x")
@@ -181,7 +181,9 @@ def test_the_schema_refuses_other_formats(validator):
 
 def test_the_schema_in_the_docs_is_up_to_date():
     kept = json.loads((DOCS / "journal.schema.json").read_text(encoding="utf-8"))
-    assert kept == schema(), "write it anew: python -m tester.report.failures.export_jsonl > docs/journal.schema.json"
+    assert kept == schema(), (
+        "write it anew: python -m tester.commands.saved_runs.export_jsonl > docs/journal.schema.json"
+    )
 
 
 def test_the_docs_list_exactly_the_existing_kinds_and_fields():

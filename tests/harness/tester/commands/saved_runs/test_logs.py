@@ -19,9 +19,9 @@ from typer.testing import CliRunner
 from labrpc.errors import UsageError
 from labrpc.wire.journal import Annotated, AnnotationEnded, Booted, Delivered, Printed, Reported, Stopped
 from tester.cli import app
-from tester.report.failures import logs
-from tester.report.failures.find_run import KeptRun
-from tester.report.failures.folder import FOLDER, Failure
+from tester.commands.saved_runs import logs
+from tester.report.saved.find_run import KeptRun
+from tester.report.saved.folder import FOLDER, Failure
 from tests.harness.journals import MS, journal_of, written
 from tests.harness.verdicts import golden
 

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import pytest
 
-from tester.report.failures import folder
-from tester.report.failures.report_sections import story_lines
+from tester.report.compose.report_sections import story_lines
+from tester.report.saved import folder
 from tests.harness.audit.failures import failure_of
 from tests.harness.own_pytest import run_tester
 from tests.harness.solutions import plant_mutant

@@ -9,10 +9,10 @@ from unittest import mock
 
 import pytest
 
+from tester.commands.scenario import viewer
+from tester.commands.scenario.settings import OFFERED
+from tester.commands.scenario.stage import Stage
 from tester.judge.progress import APPLIED_IN_TIME
-from tester.tools.scenario import viewer
-from tester.tools.scenario.settings import OFFERED
-from tester.tools.scenario.stage import Stage
 from tests.harness.conftest import ROOT
 from tests.harness.own_pytest import outside_of_pytest, run_tester
 from tests.harness.pages import Page, assert_loads_nothing
@@ -84,7 +84,7 @@ def test_a_failure_is_reported_and_drawn_and_its_replay_command_shrinks_it(tmp_p
     shutil.copy(ROOT / "tests" / "scenario.py", "lab/tests")
     shutil.copy(ROOT / "pyproject.toml", "lab")
 
-    with mock.patch("tester.tools.scenario.command.material_root", return_value=tmp_path / "lab"):
+    with mock.patch("tester.commands.scenario.command.material_root", return_value=tmp_path / "lab"):
         code, printed = run_tester("scenario", "partition-leader", "--fast", "--solution", "stale", "--clients", "3")
 
     assert code == 1

@@ -33,7 +33,7 @@ def finished(folder: Path, on_timeout: str, code: int, *options: str) -> Finishe
     shutil.copy(ROOT / "tests" / "scenario.py", folder / "tests")
     shutil.copy(ROOT / "pyproject.toml", folder)
     command = "scenario", "leader-churn", "--fast", "--solution", "mine", "--nodes", "3", "--rate", "60", *options
-    with contextlib.chdir(folder), mock.patch("tester.tools.scenario.command.material_root", return_value=folder):
+    with contextlib.chdir(folder), mock.patch("tester.commands.scenario.command.material_root", return_value=folder):
         exit_code, terminal = run_tester(*command)
     assert exit_code == code, terminal
     return Finished(terminal, folder / ".raftlab/scenarios/leader-churn-1.html")

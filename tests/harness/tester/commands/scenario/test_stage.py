@@ -14,12 +14,12 @@ from labrpc.base.verdict import Verdict
 from labrpc.errors import UsageError
 from labrpc.wire.journal import Faulted, Saving, Sent, Stopped
 from tester.clusters.run import Options, Run
-from tester.tools.scenario import stage as stage_module
-from tester.tools.scenario.clients import StoreClients
-from tester.tools.scenario.metrics import StageMetrics
-from tester.tools.scenario.settings import OFFERED, Settings
-from tester.tools.scenario.stage import Stage, WatchedRun
-from tester.tools.scenario.summary import Ending, Summary, outcome_of
+from tester.commands.scenario import stage as stage_module
+from tester.commands.scenario.clients import StoreClients
+from tester.commands.scenario.metrics import StageMetrics
+from tester.commands.scenario.settings import OFFERED, Settings
+from tester.commands.scenario.stage import Stage, WatchedRun
+from tester.commands.scenario.summary import Ending, Summary, outcome_of
 from tests.harness.conftest import ROOT
 from tests.harness.marks import weekly
 from tests.harness.own_pytest import run_tester

@@ -2,7 +2,7 @@
 
 import pytest
 
-from tester.tools.scenario.written_part import latest_written
+from tester.commands.scenario.written_part import latest_written
 
 RAFT = """
 class Raft:

@@ -2,9 +2,9 @@
 
 from types import SimpleNamespace
 
-from tester.course.runs.artefacts import artefacts_of
-from tester.report.failures.report import Report
-from tester.report.failures.second_run import SecondRun
+from tester.course.grading.artefacts import artefacts_of
+from tester.report.compose.report import Report
+from tester.report.compose.second_run import SecondRun
 from tester.report.omissions import STRICT
 
 

@@ -15,16 +15,16 @@ import pytest
 
 from labrpc.base.verdict import ASSERTION
 from labrpc.errors import UsageError
-from tester.course.runs.grades_database import FILE, Store
-from tester.course.runs.jobs_and_outcomes import Job, Outcome, Status
+from tester.course.grading.grades_database import FILE, Store
+from tester.course.grading.jobs_and_outcomes import Job, Outcome, Status
 from tester.course.submission.submission import Refusal, Submission
 from tester.course.submission.submission_names import safe_name
-from tester.instructor.term.facts import Facts
-from tester.instructor.term.migrate import open_store
+from tester.instructor.roster.facts import Facts
+from tester.instructor.roster.migrate import open_store
 from tests.harness.conftest import ROOT
 from tests.harness.courses import rules_from
-from tests.harness.tester.instructor.intake.test_lists import hand_ins
 from tests.harness.tester.instructor.recorded import recorded
+from tests.harness.tester.instructor.roster.downloads.test_lists import hand_ins
 
 ANN = Submission("ann", "a" * 64, {"raft/x.py": b"1"}, ("README",), ("kvraft/ is not there",), 1.5, parts=("2A",))
 BOB = Submission("bob", "b" * 64, {"raft/x.py": b"2", "kvraft/y.py": b"\0"}, parts=("2A",))
@@ -179,7 +179,7 @@ import sys
 from pathlib import Path
 from labrpc.base.code_rules import STARTS
 from labrpc.errors import UsageError
-from tester.course.runs.grades_database import Store
+from tester.course.grading.grades_database import Store
 try:
     with Store(Path(sys.argv[1])):
         print("opened")

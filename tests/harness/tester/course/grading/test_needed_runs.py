@@ -9,10 +9,10 @@ from msgspec import structs
 
 from labrpc.base.code_rules import CALLS_RETURN, IS_IMPLEMENTED, NO_SPIN, STARTS
 from labrpc.base.verdict import ASSERTION
-from tester.course.runs.grades_database import Store
-from tester.course.runs.needed_runs import NeededRuns
-from tester.course.runs.run_jobs import do_jobs, needed_jobs
-from tester.course.runs.scores import score_submission
+from tester.course.grading.grades_database import Store
+from tester.course.grading.needed_runs import NeededRuns
+from tester.course.grading.run_jobs import do_jobs, needed_jobs
+from tester.course.grading.scores import score_submission
 from tester.engine.result import Result
 from tests.harness.tester.course.made_up import FAILED, HARNESS, PASSED, a_rule, outcomes, submission
 

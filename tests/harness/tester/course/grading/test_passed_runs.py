@@ -13,9 +13,9 @@ from tester.clusters.options import forget_compiled_code
 from tester.clusters.raft_cluster import RaftCluster
 from tester.clusters.run import Options, Run
 from tester.course.check import command
-from tester.course.rules import grading_options
-from tester.course.runs import passed_runs
-from tester.course.runs.worker_pool import Worker
+from tester.course.grading import passed_runs
+from tester.course.grading.worker_pool import Worker
+from tester.course.settings import grading_options
 from tester.course.submission.deciding_files import digests_by_part, stays_in_its_part
 from tester.engine import graded
 from tester.engine.graded import all_tests, graded_test

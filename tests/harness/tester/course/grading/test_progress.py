@@ -8,8 +8,8 @@ import re
 
 from rich.console import Console
 
-from tester.course.runs.jobs_and_outcomes import Job, Outcome, Status
-from tester.course.runs.progress import GradingProgress
+from tester.course.grading.jobs_and_outcomes import Job, Outcome, Status
+from tester.course.grading.progress import GradingProgress
 from tester.engine import progress_line
 
 

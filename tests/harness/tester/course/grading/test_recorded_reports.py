@@ -8,8 +8,8 @@ import subprocess
 
 import pytest
 
-from tester.course.runs.jobs_and_outcomes import Job
-from tester.course.runs.worker import answer_of
+from tester.course.grading.jobs_and_outcomes import Job
+from tester.course.grading.worker import answer_of
 from tester.engine.pytest_command import start_pytest
 from tests.harness.own_pytest import outside_of_pytest
 from tests.harness.rebuilt_reports import with_relative_paths

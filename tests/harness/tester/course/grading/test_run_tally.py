@@ -14,15 +14,15 @@ from rich.console import Console
 
 from tester.course.check.github_report import GitHubReport
 from tester.course.check.terminal_report import show_part
-from tester.course.rules.course_rules import POLICIES
-from tester.course.rules.run_tally import RunTally
+from tester.course.settings.course_rules import POLICIES
+from tester.course.settings.run_tally import RunTally
 from tester.instructor.results.class_table import class_csv
 from tester.instructor.results.results_json import submission_json, why_no_points
 from tester.instructor.results.similar_failures import failing_alike, kinds_of
 from tester.instructor.results.student_page import student_page
 from tester.judge.elections import ONE_VOTE
 from tester.plugin import points
-from tests.harness.tester.course.runs.test_partial_credit import made_up, scored
+from tests.harness.tester.course.grading.test_partial_credit import made_up, scored
 from tests.harness.verdicts import golden
 
 

@@ -11,9 +11,9 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from labrpc.errors import UsageError
-from tester.course.rules.course_rules import LateRule, TestRule
-from tester.course.runs.jobs_and_outcomes import Status
-from tester.course.runs.scores import percent, score_submission, score_test, shown, wilson
+from tester.course.grading.jobs_and_outcomes import Status
+from tester.course.grading.scores import percent, score_submission, score_test, shown, wilson
+from tester.course.settings.course_rules import LateRule, TestRule
 from tests.harness.tester.course.made_up import COURSE, FAILED, HARNESS, PASSED, a_rule, outcomes, submission
 
 POLICIES = ("all", "fraction", "threshold")

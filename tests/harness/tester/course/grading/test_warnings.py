@@ -9,7 +9,7 @@ import pytest
 from msgspec.structs import replace
 
 from labrpc.base.code_rules import FIGURE_2
-from tester.course.runs.scores import score_submission
+from tester.course.grading.scores import score_submission
 from tester.instructor.results.results_json import submission_json
 from tester.instructor.results.student_page import student_page
 from tests.harness.own_pytest import run_tester

@@ -17,11 +17,11 @@ from labrpc.base.code_rules import RUN_BUDGET, STARTS
 from labrpc.base.verdict import ASSERTION
 from tester.base.cpu_reservation import take_cpu
 from tester.clusters.run import Options, Run
-from tester.course.rules.grading_options import graded_here
-from tester.course.runs.grades_database import Store
-from tester.course.runs.jobs_and_outcomes import Job, Outcome, Status
-from tester.course.runs.run_jobs import RUN_COMPLETED, do_jobs, outcome_of
-from tester.course.runs.worker_pool import Limits, LocalPool, Lost, Task, Worker
+from tester.course.grading.grades_database import Store
+from tester.course.grading.jobs_and_outcomes import Job, Outcome, Status
+from tester.course.grading.run_jobs import RUN_COMPLETED, do_jobs, outcome_of
+from tester.course.grading.worker_pool import Limits, LocalPool, Lost, Task, Worker
+from tester.course.settings.grading_options import graded_here
 from tester.course.submission.read_submission import digest_of
 from tester.course.submission.submission import Submission
 from tester.engine.interrupts import TIME_LIMIT
@@ -290,7 +290,7 @@ def test_a_pool_asks_for_no_job_before_it_can_begin(tmp_path):
 @pytest.mark.slow
 def test_a_run_that_is_far_too_slow_is_the_submissions_fault_twice_alone(tmp_path, monkeypatch):
     monkeypatch.setattr(
-        "tester.course.runs.run_jobs.BUSY", 0.01
+        "tester.course.grading.run_jobs.BUSY", 0.01
     )  # this machine may have more to do than our two servers
     spin = (
         "def get_state(self):\n"

@@ -11,9 +11,9 @@ from rich.console import Console
 
 from labrpc.errors import UsageError
 from tester.base.course_parts import active_course, use_course
-from tester.course.rules.course_file import load_course
-from tester.course.rules.course_tests import check_course_tests
-from tester.course.rules.grading_options import suite_digest
+from tester.course.settings.course_file import load_course
+from tester.course.settings.course_tests import check_course_tests
+from tester.course.settings.grading_options import suite_digest
 from tester.engine import code_fingerprint
 from tester.instructor.release.build_release import unpacked_release
 from tester.instructor.release.write_release import write_release

@@ -10,10 +10,10 @@ from fractions import Fraction
 import pytest
 
 from labrpc.errors import UsageError
-from tester.course.rules.course_rules import Rules
-from tester.course.rules.days_late import depends_on_zone
+from tester.course.settings.course_rules import Rules
+from tester.course.settings.days_late import depends_on_zone
 from tester.course.submission.submission import Submission
-from tester.instructor.intake.one_for_each_student import Taken
+from tester.instructor.roster.downloads.one_for_each_student import Taken
 from tests.harness.courses import rules_from
 from tests.harness.tester.instructor.recorded import by_commit
 

@@ -15,18 +15,18 @@ import pytest
 
 from labrpc.errors import UsageError
 from tester.base.course_table import CourseTable
-from tester.course.rules import course_rules
-from tester.course.rules.course_rules import LateRule, Rules, TestRule
-from tester.course.rules.days_late import days_in
-from tester.course.rules.grading_options import graded_here
-from tester.course.rules.run_counts import FEW_RUNS
-from tester.course.rules.seeds import HiddenSeeds, PublicSeeds, read_secret, read_seeds
-from tester.course.runs.job_plan import check_runs, jobs_of
+from tester.course.grading.job_plan import check_runs, jobs_of
+from tester.course.settings import course_rules
+from tester.course.settings.course_rules import LateRule, Rules, TestRule
+from tester.course.settings.days_late import days_in
+from tester.course.settings.grading_options import graded_here
+from tester.course.settings.run_counts import FEW_RUNS
+from tester.course.settings.seeds import HiddenSeeds, PublicSeeds, read_secret, read_seeds
 from tester.course.submission.read_submission import digest_of
 from tester.course.submission.submission import Refusal, Submission
 from tester.engine.graded import graded_tests
-from tester.instructor.intake.one_for_each_student import Taken
-from tester.instructor.intake.read_download import take_all
+from tester.instructor.roster.downloads.one_for_each_student import Taken
+from tester.instructor.roster.downloads.read_download import take_all
 from tests.harness.courses import rules_from, rules_in
 from tests.harness.tester.course.a_class import ROOT
 from tests.harness.tester.instructor.recorded import by_commit, by_file

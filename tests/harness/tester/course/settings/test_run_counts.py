@@ -13,12 +13,12 @@ from typing import Any
 import pytest
 
 from labrpc.errors import UsageError
-from tester.course.rules.course_rules import Rules
-from tester.course.rules.run_counts import _NEED_FEW_RUNS, FEW_RUNS, run_count, tuned_table
-from tester.course.rules.seeds import HiddenSeeds
-from tester.course.runs.job_plan import jobs_of
+from tester.course.grading.job_plan import jobs_of
+from tester.course.settings.course_rules import Rules
+from tester.course.settings.run_counts import _NEED_FEW_RUNS, FEW_RUNS, run_count, tuned_table
+from tester.course.settings.seeds import HiddenSeeds
 from tester.course.submission.submission import Submission
-from tester.instructor.cost_of_runs import cpu_seconds, cpu_time_sentence
+from tester.instructor.grade.cost_of_runs import cpu_seconds, cpu_time_sentence
 from tester.parts import LAB_PARTS, TABLE
 from tests.harness.conftest import ROOT
 from tests.harness.courses import rules_from, rules_in

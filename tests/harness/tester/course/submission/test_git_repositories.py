@@ -11,7 +11,7 @@ import pytest
 from tester.course.submission import folders_and_archives, git_repositories
 from tester.course.submission.read_submission import take_folder
 from tester.course.submission.submission import Refusal
-from tester.instructor.intake.read_download import take_all
+from tester.instructor.roster.downloads.read_download import take_all
 from tests.harness.tester.course.a_class import GIT
 from tests.harness.tester.course.handed_in import GOOD, make_folder, one, reason, submission
 from tests.harness.verdicts import golden

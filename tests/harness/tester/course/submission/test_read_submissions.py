@@ -9,14 +9,14 @@ import tarfile
 import pytest
 
 from labrpc.errors import UsageError
-from tester.course.runs.grades_database import Store
+from tester.course.grading.grades_database import Store
 from tester.course.submission import folders_and_archives
 from tester.course.submission.given_files import own_files
 from tester.course.submission.graded_files import MOST_FILES
 from tester.course.submission.read_submission import digest_of
 from tester.course.submission.submission import Refusal, Submission
 from tester.course.submission.submission_names import is_name, safe_name
-from tester.instructor.intake.read_download import doubtful, passed_over, take_all
+from tester.instructor.roster.downloads.read_download import doubtful, passed_over, take_all
 from tests.harness.solutions import NOT_OF_THE_LAB
 from tests.harness.tester.course.a_class import make_class
 from tests.harness.tester.course.handed_in import GOOD, make_folder, make_tar, make_zip, reason, submission

@@ -20,7 +20,7 @@ from tester.course.submission.limited_process import Overrun, apart
 from tester.course.submission.read_submission import read_files, take_folder
 from tester.course.submission.submission import Refusal, Submission
 from tester.course.submission.submission_names import is_name
-from tester.instructor.intake.read_download import take_all
+from tester.instructor.roster.downloads.read_download import take_all
 from tests.harness.tester.course.a_class import ROOT
 from tests.harness.tester.course.handed_in import GOOD, make_folder, make_tar, make_zip, one, reason, submission
 from tests.harness.verdicts import golden

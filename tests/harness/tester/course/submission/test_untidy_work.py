@@ -11,8 +11,8 @@ from tester.course.submission import folders_and_archives
 from tester.course.submission.given_files import own_files
 from tester.course.submission.read_submission import take_file, take_folder
 from tester.course.submission.submission import Refusal, Submission
-from tester.instructor.intake.read_download import take_all
-from tester.instructor.lists.archives import packed, zipped
+from tester.instructor.roster.downloads.read_download import take_all
+from tester.instructor.spreadsheets.archives import packed, zipped
 from tests.harness.conftest import ROOT
 from tests.harness.tester.course.handed_in import make_folder, make_zip
 from tests.harness.tester.instructor.recorded import of_students

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from tester.course.submission.given_files import own_files
-from tester.instructor.intake.read_download import take_all
+from tester.instructor.roster.downloads.read_download import take_all
 from tests.harness.tester.course.handed_in import GOOD, make_tar, make_zip
 
 pytestmark = pytest.mark.slow

@@ -24,14 +24,14 @@ from labrpc.simulation.network import Network
 from tester.cli import app
 from tester.clusters.raft_cluster import RaftCluster
 from tester.clusters.run import Options, Plan, Run
+from tester.commands import shrink as shrink_command
 from tester.engine.graded import graded_test
 from tester.engine.pytest_command import run_pytest
-from tester.judge.trace.decision_origins import origin_of
-from tester.report.timeline.decisions_in_words import describe, remaining_text
-from tester.tools.shrink import command as shrink_command
-from tester.tools.shrink.delta_debugging import Budget, Shrinker, parse_budget
-from tester.tools.shrink.run import failure_kind
-from tester.tools.shrink.shrunk_run_file import ShrunkRun
+from tester.engine.shrinking.delta_debugging import Budget, Shrinker, parse_budget
+from tester.engine.shrinking.run import failure_kind
+from tester.engine.shrinking.shrunk_run_file import ShrunkRun
+from tester.report.drawings.decisions_in_words import describe, remaining_text
+from tester.trace.decision_origins import origin_of
 from tests.harness.conftest import ROOT
 from tests.harness.own_pytest import run_tester
 from tests.harness.solutions import plant_mutant

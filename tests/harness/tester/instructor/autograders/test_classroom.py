@@ -18,8 +18,8 @@ from typer.testing import CliRunner
 from labrpc.errors import UsageError
 from tester.cli import app
 from tester.course.check.github_report import GitHubReport
-from tester.course.runs.progress import GradingProgress
-from tester.course.runs.scores import score_submission
+from tester.course.grading.progress import GradingProgress
+from tester.course.grading.scores import score_submission
 from tester.course.update.changes import WORKFLOW
 from tests.harness.solutions import plant_mutant
 from tests.harness.students_labs import students_lab

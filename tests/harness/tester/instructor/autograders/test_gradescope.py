@@ -22,8 +22,8 @@ from typer.testing import CliRunner
 
 from labrpc.errors import UsageError
 from tester.cli import app
-from tester.course.rules.course_file import load_course
-from tester.course.rules.grading_options import graded_here
+from tester.course.settings.course_file import load_course
+from tester.course.settings.grading_options import graded_here
 from tester.instructor.autograders.gradescope_zip import AutograderSettings, autograder_zip
 from tester.instructor.platforms.gradescope import days_late
 from tester.instructor.release.skeleton_files import starter_code
@@ -41,11 +41,11 @@ GRADES = """
 import json, subprocess, sys
 from pathlib import Path
 import tester
-from tester.course.rules.course_file import load_course
-from tester.course.rules.course_rules import rules_of
+from tester.course.settings.course_file import load_course
+from tester.course.settings.course_rules import rules_of
 from tester.instructor.results import write_results
 from labrpc.base.verdict import ASSERTION
-from tester.course.runs.jobs_and_outcomes import Job, Outcome, Status
+from tester.course.grading.jobs_and_outcomes import Job, Outcome, Status
 from tester.course.submission.submission import Submission
 
 options = dict(zip(sys.argv[2::2], sys.argv[3::2]))
@@ -76,9 +76,9 @@ write_results.write(Grades(), course, out)
 STOPS = """
 import signal, sys, time
 from pathlib import Path
-from tester.course.runs.jobs_and_outcomes import Job, Outcome, Status
+from tester.course.grading.jobs_and_outcomes import Job, Outcome, Status
 from tester.course.submission.submission import Submission
-from tester.course.runs.grades_database import Store
+from tester.course.grading.grades_database import Store
 
 options = dict(zip(sys.argv[2::2], sys.argv[3::2]))
 signal.signal(signal.SIGTERM, lambda *_: sys.exit(130))
@@ -165,7 +165,7 @@ def test_the_zip_holds_what_grades_and_no_solution(inputs: tuple[Path, Path]) ->
     assert {
         "raftlab/tester/cli.py",
         "raftlab/labrpc/wire/codec.py",
-        "raftlab/tester/report/timeline/page/page.js",
+        "raftlab/tester/report/drawings/page/page.js",
     } < modes.keys()
     assert (modes["setup.sh"], modes["run_autograder"], modes["secret"]) == (0o755, 0o755, 0o600)
     assert [name for name in modes if name.startswith(("raftlab/raft/", "raftlab/kvraft/"))] == [

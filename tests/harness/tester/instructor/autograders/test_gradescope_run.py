@@ -12,7 +12,7 @@ from unittest.mock import Mock
 
 import pytest
 
-from tester.course.runs.grades_database import Store
+from tester.course.grading.grades_database import Store
 from tester.engine.interrupts import STOPPED
 from tester.instructor.autograders import gradescope_run
 from tester.instructor.autograders.gradescope_zip import AutograderSettings

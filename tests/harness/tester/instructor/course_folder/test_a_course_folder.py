@@ -15,7 +15,7 @@ from rich.console import Console
 from labrpc.errors import UsageError
 from tester.base.course_parts import use_course
 from tester.course.commands import say, say_stopped
-from tester.course.runs.progress import GradingProgress
+from tester.course.grading.progress import GradingProgress
 from tests.harness.own_pytest import run_tester
 from tests.harness.tester.course.handed_in import make_folder
 from tests.harness.tester.instructor.echo_course import RULES, SOLUTION, echo_course
@@ -150,7 +150,7 @@ def test_a_grading_that_stops_before_it_has_deleted_the_runs_still_needs_fresh(m
     def stop(*arguments):
         raise KeyboardInterrupt
 
-    monkeypatch.setattr("tester.instructor.grade.read_class", stop)
+    monkeypatch.setattr("tester.instructor.grade.command.read_class", stop)
     assert run(f"{GRADE} --fresh", code=130).endswith("run the same command again")
 
 

@@ -14,12 +14,12 @@ from typer.testing import CliRunner
 
 from labrpc.errors import UsageError
 from tester.cli import _make_app
-from tester.course.rules.course_file import Course, load_course
-from tester.course.rules.instructor_table import KEYS
-from tester.instructor import grade
-from tester.instructor.course_stamp import without_table
+from tester.course.settings.course_file import Course, load_course
+from tester.course.settings.instructor_table import KEYS
+from tester.instructor.course_folder.course_stamp import without_table
+from tester.instructor.grade import command as grade
+from tester.instructor.gradebook import command as gradebook
 from tester.instructor.release import write_release
-from tester.instructor.results import gradebook
 from tests.harness.conftest import ROOT
 from tests.harness.courses import rules_in
 from tests.harness.tester.course.handed_in import make_folder

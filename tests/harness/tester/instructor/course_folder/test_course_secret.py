@@ -8,10 +8,10 @@ from pathlib import Path
 import pytest
 from rich.console import Console
 
-from tester.course.rules.course_file import load_course
-from tester.course.rules.seeds import read_secret
+from tester.course.settings.course_file import load_course
+from tester.course.settings.seeds import read_secret
 from tester.course.update.marker import MARKER
-from tester.instructor.course_secret import create_secret, keep_private
+from tester.instructor.course_folder.course_secret import create_secret, keep_private
 from tests.harness.own_pytest import run_tester
 from tests.harness.students_labs import marker_text
 from tests.harness.tester.course.handed_in import make_folder

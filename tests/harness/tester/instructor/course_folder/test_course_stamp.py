@@ -7,11 +7,11 @@ import shutil
 import pytest
 
 from labrpc.errors import UsageError
-from tester.course.rules.course_file import load_course
-from tester.course.runs.grades_database import Store
-from tester.instructor.course_stamp import about_other_lab
+from tester.course.grading.grades_database import Store
+from tester.course.settings.course_file import load_course
+from tester.instructor.course_folder.course_stamp import about_other_lab
 from tests.harness.tester.course.handed_in import make_folder
-from tests.harness.tester.instructor.term.quick_commands import File, QuickCourse, stand_ins
+from tests.harness.tester.instructor.roster.quick_commands import File, QuickCourse, stand_ins
 
 RULES = "runs = 1\nlate.percent_per_day = {}\ninstructor.submitted = false\n"
 

@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 from rich.console import Console
 
-from tester.instructor.git_ignore import ignore_file
+from tester.instructor.course_folder.git_ignore import ignore_file
 
 GITIGNORE = Path(".gitignore")
 

@@ -4,14 +4,14 @@ from __future__ import annotations
 
 import pytest
 
-from tester.course.rules.course_file import load_course
-from tester.course.rules.run_counts import FULL_RUNS, run_count
-from tester.course.rules.runs_sentence import runs_sentence
-from tester.course.runs.grades_database import Store
+from tester.course.grading.grades_database import Store
+from tester.course.settings.course_file import load_course
+from tester.course.settings.run_counts import FULL_RUNS, run_count
+from tester.course.settings.runs_sentence import runs_sentence
 from tester.instructor.release.handout_headers import with_headers
-from tester.instructor.term.facts import stored_course
+from tester.instructor.roster.facts import stored_course
 from tests.harness.courses import rules_in
-from tests.harness.tester.instructor.term.quick_commands import File, QuickCourse, stand_ins
+from tests.harness.tester.instructor.roster.quick_commands import File, QuickCourse, stand_ins
 
 KEPT = "each test runs 7 times (kept from the part's earlier grading"
 

@@ -13,24 +13,24 @@ from types import SimpleNamespace
 import pytest
 
 from labrpc.errors import UsageError
-from tester.course.rules.seeds import PublicSeeds
-from tester.course.runs.grades_database import Store
-from tester.course.runs.job_plan import jobs_of
-from tester.course.runs.jobs_and_outcomes import Outcome
-from tester.course.runs.run_jobs import do_jobs
-from tester.course.runs.worker_pool import LocalPool, Pool
+from tester.course.grading.grades_database import Store
+from tester.course.grading.job_plan import jobs_of
+from tester.course.grading.jobs_and_outcomes import Outcome
+from tester.course.grading.run_jobs import do_jobs
+from tester.course.grading.worker_pool import LocalPool, Pool
+from tester.course.settings.seeds import PublicSeeds
 from tester.course.submission.submission import Submission
-from tester.instructor.intake.read_download import take_all
+from tester.instructor.roster.downloads.read_download import take_all
 from tests.harness.courses import rules_in
 from tests.harness.solutions import NOT_OF_THE_LAB
 from tests.harness.tester.course import short_parts
 from tests.harness.tester.course.a_class import make_class
-from tests.harness.tester.instructor.dask_cluster import DaskCluster
+from tests.harness.tester.instructor.grade.dask_cluster import DaskCluster
 
 pytest.importorskip("distributed", reason="Dask is not installed: pip install 'raftlab[grade]'")
 
-from tester.instructor import dask_pool
-from tester.instructor.dask_pool import DaskPool
+from tester.instructor.grade import dask_pool
+from tester.instructor.grade.dask_pool import DaskPool
 
 pytestmark = pytest.mark.slow
 

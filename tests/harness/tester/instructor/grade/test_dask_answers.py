@@ -9,15 +9,15 @@ from unittest.mock import Mock
 
 import pytest
 
+from labrpc.analysis.replay.recorded_inbox import this_python
 from labrpc.errors import UsageError
-from labrpc.virtual.recorded_inbox import this_python
-from tester.course.rules import grading_options
-from tester.course.runs.jobs_and_outcomes import Job
-from tester.course.runs.worker_pool import Limits, Lost, Task
+from tester.course.grading.jobs_and_outcomes import Job
+from tester.course.grading.worker_pool import Limits, Lost, Task
+from tester.course.settings import grading_options
 from tester.engine.result import Result
 from tester.engine.run_inputs import InputWatch
-from tester.instructor import dask_pool
-from tester.instructor.dask_pool import DaskPool
+from tester.instructor.grade import dask_pool
+from tester.instructor.grade.dask_pool import DaskPool
 
 OURS, OTHER = [("cases.txt", "1")], [("cases.txt", "2")]
 

@@ -21,15 +21,15 @@ from typer.testing import CliRunner, Result
 
 from labrpc.errors import UsageError
 from tester.cli import app
-from tester.course.rules import grading_options
-from tester.course.runs.grades_database import FILE, Store
+from tester.course.grading.grades_database import FILE, Store
+from tester.course.settings import grading_options
 from tester.engine.graded import graded_tests
 from tester.judge.elections import ONE_VOTE
 from tests.harness.report_reading import flattened
 from tests.harness.solutions import NOT_OF_THE_LAB
 from tests.harness.tester.course import short_parts
 from tests.harness.tester.course.a_class import ROOT, Student, make_class
-from tests.harness.tester.instructor.intake.test_downloads import METADATA, unpacked
+from tests.harness.tester.instructor.roster.downloads.test_downloads import METADATA, unpacked
 from tests.harness.verdicts import assert_breaks
 from tests.harness.waiting import eventually
 
@@ -355,7 +355,7 @@ def wait_for(count: int, running: subprocess.Popen[str]) -> None:
 KILLED = f"""
 import os, signal
 import psutil
-from tester.course.runs.grades_database import Store
+from tester.course.grading.grades_database import Store
 
 keep = Store.add
 
@@ -511,7 +511,7 @@ def test_what_fails_can_be_had_again_with_the_command_that_is_printed(folder, st
 
 ANNOUNCES_2B = f"""
 import os
-from tester.course.runs.worker_pool import Worker
+from tester.course.grading.worker_pool import Worker
 
 do = Worker.do
 

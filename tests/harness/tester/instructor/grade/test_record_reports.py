@@ -14,7 +14,7 @@ import pytest
 from typer.testing import CliRunner
 
 from tester.cli import app
-from tester.course.runs.worker_pool import LocalPool, Lost
+from tester.course.grading.worker_pool import LocalPool, Lost
 from tester.engine.interrupts import STOPPED
 from tester.engine.result import Result
 from tests.harness.own_pytest import outside_of_pytest

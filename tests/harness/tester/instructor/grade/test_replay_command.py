@@ -13,7 +13,7 @@ from typer.testing import CliRunner
 from raftlab.handed_in import is_handed_in
 from tester.base.course_parts import use_course
 from tester.cli import app
-from tester.course.runs.grades_database import Store
+from tester.course.grading.grades_database import Store
 from tests.harness.own_pytest import run_tester
 from tests.harness.report_reading import flattened
 from tests.harness.tester.instructor.vote_course import FAULTY_NAME, faulty_work, write_course

@@ -15,13 +15,13 @@ from msgspec import structs
 from typer.testing import CliRunner
 
 from tester.cli import app
-from tester.course.runs.allowances import Allowance
-from tester.instructor.results.gradebook import Filled, fill
+from tester.course.grading.allowances import Allowance
+from tester.instructor.gradebook.command import Filled, fill
 from tester.instructor.results.student_page import failure_folder
 from tester.instructor.results.write_results import write
-from tester.instructor.term.facts import Facts
-from tester.instructor.term.migrate import open_store
-from tests.harness.tester.instructor.results.test_gradebook import CANVAS, COURSE, graded, read
+from tester.instructor.roster.facts import Facts
+from tester.instructor.roster.migrate import open_store
+from tests.harness.tester.instructor.gradebook.test_gradebook import CANVAS, COURSE, graded, read
 from tests.harness.verdicts import golden
 
 pytestmark = pytest.mark.slow

@@ -13,13 +13,13 @@ from typer.testing import CliRunner
 
 from labrpc.errors import UsageError
 from tester.cli import app
-from tester.course.rules.course_rules import LateRule, Rules
-from tester.course.runs.grades_database import Store
+from tester.course.grading.grades_database import Store
+from tester.course.settings.course_rules import LateRule, Rules
 from tester.course.submission.submission import Refusal, Submission
-from tester.instructor.results.gradebook import Filled, fill
+from tester.instructor.gradebook.command import Filled, fill
 from tester.instructor.results.write_results import write
 from tests.harness.tester.course.made_up import FAILED, HARNESS, PASSED, a_rule, outcomes
-from tests.harness.tester.instructor.intake.test_lists import MOODLE
+from tests.harness.tester.instructor.roster.downloads.test_lists import MOODLE
 from tests.harness.verdicts import golden
 
 RULES = [a_rule("2A", "test_initial_election", points=20, runs=2), a_rule("2A", "test_re_election", runs=2)]

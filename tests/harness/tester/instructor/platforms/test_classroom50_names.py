@@ -2,9 +2,9 @@
 
 import pytest
 
-from tester.instructor.intake.read_download import take_all
-from tester.instructor.intake.students_in_list import read_names
 from tester.instructor.platforms.classroom50 import all_new
+from tester.instructor.roster.downloads.read_download import take_all
+from tester.instructor.roster.downloads.students_in_list import read_names
 from tests.harness.tester.instructor.recorded import of_students
 
 ROSTER = """username,first_name,last_name,email,section,github_id,role

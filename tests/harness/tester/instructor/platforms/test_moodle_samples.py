@@ -18,9 +18,9 @@ from pathlib import Path
 import pytest
 
 from labrpc.errors import UsageError
-from tester.course.rules.course_rules import Rules
-from tester.instructor.intake.late_list import read_late_list
-from tests.harness.tester.instructor.term.plain_gradebook import as_stored
+from tester.course.settings.course_rules import Rules
+from tester.instructor.roster.downloads.late_list import read_late_list
+from tests.harness.tester.instructor.roster.plain_gradebook import as_stored
 
 SAMPLES = Path(__file__).with_name("moodle_samples")
 COURSE = {

@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 
 from labrpc.errors import UsageError
-from tester.course.rules.course_file import load_course
+from tester.course.settings.course_file import load_course
 from tester.course.update.marker import marker_in
 from tester.instructor.release.build_release import unpacked_release
 from tester.instructor.release.course_pages import course_pages

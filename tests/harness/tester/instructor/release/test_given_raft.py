@@ -12,14 +12,14 @@ from rich.console import Console
 
 from labrpc.errors import UsageError
 from tester.base.course_parts import use_course
-from tester.course.rules.course_file import load_course
-from tester.course.runs.allowances import Allowance
-from tester.course.runs.grades_database import Store
+from tester.course.grading.allowances import Allowance
+from tester.course.grading.grades_database import Store
+from tester.course.settings.course_file import load_course
 from tester.course.update.changes import Release
 from tester.course.update.marker import Marker
 from tester.instructor.release import given_raft
 from tester.instructor.release.given_raft import announce_raft, with_raft_if_due
-from tester.instructor.term.facts import Facts
+from tester.instructor.roster.facts import Facts
 from tests.harness.tester.course.handed_in import make_folder
 
 pytestmark = pytest.mark.slow

@@ -10,7 +10,7 @@ import pytest
 from markdown_it import MarkdownIt
 
 from labrpc.errors import UsageError
-from tester.course.rules.course_file import load_course
+from tester.course.settings.course_file import load_course
 from tester.instructor.release.handout_headers import as_markdown, with_headers
 from tester.parts import LAB_PARTS
 from tests.harness.conftest import ROOT

@@ -16,13 +16,13 @@ from pathlib import Path
 import pytest
 
 from labrpc.errors import UsageError
-from tester.course.rules.course_file import load_course
-from tester.instructor.lists.archives import packed, zipped
-from tester.instructor.printing import command
-from tester.instructor.printing.pdf_files import Printout
+from tester.course.settings.course_file import load_course
 from tester.instructor.release.file_texts import FileTexts
+from tester.instructor.release.handouts import command
+from tester.instructor.release.handouts.pdf_files import Printout
 from tester.instructor.release.own_files import check_own_files
 from tester.instructor.release.release_rules import load_manifest
+from tester.instructor.spreadsheets.archives import packed, zipped
 from tests.harness.conftest import ROOT
 from tests.harness.docs.documents import run
 from tests.harness.own_pytest import run_tester

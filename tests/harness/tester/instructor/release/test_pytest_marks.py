@@ -10,7 +10,7 @@ from rich.console import Console
 from labrpc.errors import UsageError
 from tester.base.course_parts import course_files, use_course
 from tester.base.material import LABS
-from tester.course.rules.course_file import load_course
+from tester.course.settings.course_file import load_course
 from tester.instructor.release.own_parts import files_of_own_parts
 from tester.instructor.release.pytest_marks import KNOWN, course_marks, name_of
 from tester.instructor.release.write_release import write_release

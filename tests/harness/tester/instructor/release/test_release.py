@@ -21,12 +21,12 @@ from labrpc.errors import UsageError
 from tester.cli import app
 from tester.course.update.marker import MARKER
 from tester.course.update.released_copies import COPIES
-from tester.instructor import mutants
 from tester.instructor.release.release_rules import FILE, load_manifest
 from tester.instructor.release.skeleton_files import starter_code
 from tester.instructor.release.solution_lines import SUBSTANTIAL, leaks, secret_lines
 from tester.instructor.release.students_pyproject import constraints, pyproject
 from tester.instructor.release.students_tree import whole_release, without_dead_links
+from tester.instructor.samples import mutants
 from tests.harness.conftest import ROOT
 from tests.harness.students_labs import files_in, plain_release, unpacked
 from tests.harness.tester.instructor.release.tree_checks import mentions, missing_modules, strangers

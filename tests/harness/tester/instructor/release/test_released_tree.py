@@ -19,7 +19,7 @@ from labrpc.base.verdict import Verdict
 from tester.course.submission.submission import Submission
 from tester.course.update.marker import MARKER, Marker, digest_of, marker_in
 from tester.engine.graded import graded_tests
-from tester.instructor.intake.read_download import take_all
+from tester.instructor.roster.downloads.read_download import take_all
 from tester.parts import PARTS
 from tests.harness.conftest import ROOT
 from tests.harness.own_pytest import outside_of_pytest

@@ -11,7 +11,7 @@ import pytest
 
 from labrpc.errors import UsageError
 from tester.base.course_parts import use_course
-from tester.course.rules.course_file import load_course
+from tester.course.settings.course_file import load_course
 from tester.course.update.marker import Marker
 from tester.instructor.release.schedule import calendar_lines, chosen_parts, schedule_of
 from tester.parts import LAB_PARTS, with_foundations

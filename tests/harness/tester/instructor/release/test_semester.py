@@ -14,11 +14,11 @@ import pytest
 
 from tester.base.course_parts import use_course
 from tester.course.update.marker import marker_in
-from tester.instructor.planted_changes import ChangedSolution
 from tester.instructor.release import given_raft, schedule
 from tester.instructor.release.release_rules import load_manifest
 from tester.instructor.release.solution_lines import leaks, secret_lines
 from tester.instructor.release.students_tree import dead_links
+from tester.instructor.samples.planted_changes import ChangedSolution
 from tester.parts import part_of
 from tests.harness.conftest import ROOT
 from tests.harness.docs.answers import files_with_answers

@@ -12,7 +12,7 @@ import pytest
 
 from tester.base.course_parts import use_course
 from tester.course.check.edited_files import edited_files
-from tester.course.rules.course_file import load_course
+from tester.course.settings.course_file import load_course
 from tester.instructor.release.drift import drift
 from tester.instructor.release.students_data import students_data
 from tests.harness.own_pytest import outside_of_pytest, run_tester

@@ -15,7 +15,7 @@ from rich.console import Console
 from labrpc.errors import UsageError
 from tester.base.course_parts import use_course
 from tester.clusters import options
-from tester.course.rules.course_file import load_course
+from tester.course.settings.course_file import load_course
 from tester.instructor.release import trial_runs
 from tests.harness.own_pytest import run_tester
 from tests.harness.students_labs import files_in

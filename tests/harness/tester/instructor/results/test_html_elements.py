@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import pytest
 
-from tester.course.rules.course_rules import Rules
-from tester.course.runs.scores import score
+from tester.course.grading.scores import score
+from tester.course.settings.course_rules import Rules
 from tester.course.submission.submission import Submission
 from tester.instructor.results.html_elements import passes
 from tests.harness.tester.course.made_up import FAILED, a_rule, outcomes

@@ -26,11 +26,11 @@ from hypothesis import strategies as st
 
 from labrpc.errors import HarnessError, UsageError
 from tester.base.pages.markup import tag
-from tester.course.rules.course_rules import LateRule
+from tester.course.settings.course_rules import LateRule
 from tester.course.submission.submission import Refusal
-from tester.instructor.lists.safe_text import cell, plain
 from tester.instructor.results.results_folder import MADE, ResultsWriter
 from tester.instructor.results.write_results import write
+from tester.instructor.spreadsheets.safe_text import cell, plain
 from tests.harness.pages import HOSTILE, IN_LIGHT_AND_DARK
 from tests.harness.skips import NotApplicable
 from tests.harness.tester.course.made_up import (

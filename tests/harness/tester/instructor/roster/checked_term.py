@@ -14,12 +14,12 @@ from pathlib import Path
 from typing import TypeVar
 
 from labrpc.errors import UsageError
-from tester.course.runs.grades_database import Store
-from tester.instructor.results.gradebook import Filled
-from tests.harness.tester.instructor.term.course_systems import SYSTEMS, Assignment, Person, Sent, table, time_of
-from tests.harness.tester.instructor.term.plain_gradebook import PlainCell, as_stored
-from tests.harness.tester.instructor.term.plain_term import Line, PlainTerm, Row, Work
-from tests.harness.tester.instructor.term.quick_commands import FULL, File, QuickCourse
+from tester.course.grading.grades_database import Store
+from tester.instructor.gradebook.command import Filled
+from tests.harness.tester.instructor.roster.course_systems import SYSTEMS, Assignment, Person, Sent, table, time_of
+from tests.harness.tester.instructor.roster.plain_gradebook import PlainCell, as_stored
+from tests.harness.tester.instructor.roster.plain_term import Line, PlainTerm, Row, Work
+from tests.harness.tester.instructor.roster.quick_commands import FULL, File, QuickCourse
 
 TEAMS = ("team-red", "team-blue", "team-green")
 _CHANGE = re.compile(r"(.+), (\w+): now (\S+) points instead of (\S+) \(.+\); .*")

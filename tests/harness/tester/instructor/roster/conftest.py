@@ -5,7 +5,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.harness.tester.instructor.term.quick_commands import QuickCourse, stand_ins
+from tests.harness.tester.instructor.roster.quick_commands import QuickCourse, stand_ins
 
 
 @pytest.fixture

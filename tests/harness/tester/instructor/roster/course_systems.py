@@ -12,8 +12,8 @@ from decimal import Decimal
 from functools import cached_property
 
 from tester.instructor.platforms.owner import Owner
-from tests.harness.tester.instructor.term.plain_term import DAY, Row
-from tests.harness.tester.instructor.term.quick_commands import File
+from tests.harness.tester.instructor.roster.plain_term import DAY, Row
+from tests.harness.tester.instructor.roster.quick_commands import File
 
 
 @dataclass(frozen=True)

@@ -18,12 +18,12 @@ from pathlib import Path
 from tempfile import TemporaryDirectory
 
 from labrpc.errors import UsageError
-from tester.instructor.results.gradebook import Filled
-from tests.harness.tester.instructor.term.checked_term import check_row, compare
-from tests.harness.tester.instructor.term.course_systems import table, time_of
-from tests.harness.tester.instructor.term.plain_gradebook import PlainCell, as_stored
-from tests.harness.tester.instructor.term.plain_term import DAY
-from tests.harness.tester.instructor.term.quick_commands import FULL, PARTIAL, File, QuickCourse
+from tester.instructor.gradebook.command import Filled
+from tests.harness.tester.instructor.roster.checked_term import check_row, compare
+from tests.harness.tester.instructor.roster.course_systems import table, time_of
+from tests.harness.tester.instructor.roster.plain_gradebook import PlainCell, as_stored
+from tests.harness.tester.instructor.roster.plain_term import DAY
+from tests.harness.tester.instructor.roster.quick_commands import FULL, PARTIAL, File, QuickCourse
 
 DUE = {"2A": 10 * DAY, "2B": 20 * DAY}
 PEOPLE = ("Ann Ames", "Bo Li", "Cid Cole", "Dee Dunn")

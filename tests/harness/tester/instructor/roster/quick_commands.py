@@ -20,25 +20,26 @@ from typing import Any
 import pytest
 
 from labrpc.base.verdict import ASSERTION
-from tester.clusters.subjects import Topics
-from tester.course.rules import course_rules, grading_options
-from tester.course.rules.course_file import load_course
-from tester.course.runs import grades_database
-from tester.course.runs.grades_database import Store
-from tester.course.runs.jobs_and_outcomes import Outcome, Status
-from tester.course.runs.scores import SubmissionScore
+from tester.clusters.about import Topics
+from tester.course.grading import grades_database
+from tester.course.grading.grades_database import Store
+from tester.course.grading.jobs_and_outcomes import Outcome, Status
+from tester.course.grading.scores import SubmissionScore
+from tester.course.settings import course_rules, grading_options
+from tester.course.settings.course_file import load_course
 from tester.course.submission.read_submission import digest_of
 from tester.course.submission.submission import Refusal, Submission
 from tester.course.submission.submission_names import safe_name
-from tester.instructor import grade
-from tester.instructor.grade_request import GradeRequest
-from tester.instructor.intake.download_names import owners_in
-from tester.instructor.intake.one_for_each_student import Taken, one_for_each_student
+from tester.instructor.grade import command as grade
+from tester.instructor.grade.request import GradeRequest
+from tester.instructor.gradebook import feedback
+from tester.instructor.gradebook.command import Filled, fill
 from tester.instructor.platforms.owner import Owner
-from tester.instructor.results import feedback, write_results
-from tester.instructor.results.gradebook import Filled, fill
+from tester.instructor.results import write_results
+from tester.instructor.roster import changed_tests, read_class, todays_rules
+from tester.instructor.roster.downloads.download_names import owners_in
+from tester.instructor.roster.downloads.one_for_each_student import Taken, one_for_each_student
 from tester.instructor.similar.similar_code import FlaggedPairs
-from tester.instructor.term import changed_tests, read_class, todays_rules
 from tester.parts import PACKAGES
 
 FULL, PARTIAL = Decimal(100), Decimal("33.35")

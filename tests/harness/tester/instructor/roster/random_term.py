@@ -10,10 +10,10 @@ from decimal import Decimal
 from pathlib import Path
 from tempfile import TemporaryDirectory
 
-from tests.harness.tester.instructor.term.checked_term import TEAMS, CheckedTerm
-from tests.harness.tester.instructor.term.course_systems import Assignment, Person, Sent
-from tests.harness.tester.instructor.term.plain_term import DAY, Line, PlainTerm, Row
-from tests.harness.tester.instructor.term.quick_commands import FULL, PARTIAL
+from tests.harness.tester.instructor.roster.checked_term import TEAMS, CheckedTerm
+from tests.harness.tester.instructor.roster.course_systems import Assignment, Person, Sent
+from tests.harness.tester.instructor.roster.plain_term import DAY, Line, PlainTerm, Row
+from tests.harness.tester.instructor.roster.quick_commands import FULL, PARTIAL
 
 DUE = {"2A": 10 * DAY, "2B": 12 * DAY, "2C": 20 * DAY}
 """The first two are so close that a moved date can change their order."""

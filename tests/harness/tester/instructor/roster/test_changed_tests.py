@@ -6,13 +6,13 @@ from types import SimpleNamespace
 import pytest
 
 from labrpc.errors import UsageError
-from tester.clusters.subjects import Topics
-from tester.course.rules import course_rules
-from tester.course.runs.grades_database import Store
-from tester.instructor.term import changed_tests
-from tester.instructor.term.facts import stored_course
+from tester.clusters.about import Topics
+from tester.course.grading.grades_database import Store
+from tester.course.settings import course_rules
+from tester.instructor.roster import changed_tests
+from tester.instructor.roster.facts import stored_course
 from tester.judge.scope import Scope
-from tests.harness.tester.instructor.term.quick_commands import File
+from tests.harness.tester.instructor.roster.quick_commands import File
 
 
 @pytest.mark.slow

@@ -8,13 +8,13 @@ from decimal import Decimal
 import pytest
 
 from labrpc.errors import UsageError
-from tester.course.runs.grades_database import Store
+from tester.course.grading.grades_database import Store
+from tester.instructor.gradebook.command import fill
 from tester.instructor.results.class_page import class_page
-from tester.instructor.results.gradebook import fill
-from tester.instructor.term.facts import Facts, stored_course
-from tester.instructor.term.points import derive, missing_students
-from tests.harness.tester.instructor.term import quick_commands
-from tests.harness.tester.instructor.term.quick_commands import PARTIAL, File
+from tester.instructor.roster.facts import Facts, stored_course
+from tester.instructor.roster.points import derive, missing_students
+from tests.harness.tester.instructor.roster import quick_commands
+from tests.harness.tester.instructor.roster.quick_commands import PARTIAL, File
 from tests.harness.verdicts import golden_error
 
 ANN = File("amesann_1_91_lab.zip")

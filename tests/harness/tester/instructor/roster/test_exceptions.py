@@ -11,25 +11,25 @@ from pathlib import Path
 import pytest
 
 from labrpc.errors import UsageError
-from tester.course.rules.arrival import Arrival
-from tester.course.rules.point_rules import LateRule
-from tester.course.rules.seeds import HiddenSeeds
-from tester.course.runs.allowances import Allowance, with_slip_days
-from tester.course.runs.grades_database import Store
-from tester.course.runs.job_plan import jobs_of
+from tester.course.grading.allowances import Allowance, with_slip_days
+from tester.course.grading.grades_database import Store
+from tester.course.grading.job_plan import jobs_of
+from tester.course.settings.arrival import Arrival
+from tester.course.settings.point_rules import LateRule
+from tester.course.settings.seeds import HiddenSeeds
 from tester.course.submission.submission import Submission
 from tester.instructor.autograders.gradescope_run import _secret_of_students
 from tester.instructor.results.write_results import write
-from tester.instructor.term.exceptions_list import read_exceptions
-from tester.instructor.term.facts import Facts
-from tester.instructor.term.points import derive
+from tester.instructor.roster.exceptions_list import read_exceptions
+from tester.instructor.roster.facts import Facts
+from tester.instructor.roster.points import derive
 from tests.harness.courses import rules_from
 from tests.harness.tester.course.a_class import GIT
 from tests.harness.tester.course.handed_in import make_folder
 from tests.harness.tester.course.made_up import PASSED, MadeUpStore, a_rule, outcomes
-from tests.harness.tester.instructor.intake.test_lists import hand_ins
+from tests.harness.tester.instructor.grade.test_grade import command_line
 from tests.harness.tester.instructor.recorded import by_file, recorded
-from tests.harness.tester.instructor.test_grade import command_line
+from tests.harness.tester.instructor.roster.downloads.test_lists import hand_ins
 from tests.harness.verdicts import golden
 
 RULES = """

@@ -11,11 +11,11 @@ from types import SimpleNamespace
 import pytest
 
 from labrpc.errors import UsageError
-from tester.course.rules import course_rules
-from tester.instructor.grade import grade
-from tester.instructor.grade_request import GradeRequest
-from tests.harness.tester.instructor.term import quick_commands
-from tests.harness.tester.instructor.term.quick_commands import PARTIAL, File, QuickCourse
+from tester.course.settings import course_rules
+from tester.instructor.grade.command import grade
+from tester.instructor.grade.request import GradeRequest
+from tests.harness.tester.instructor.roster import quick_commands
+from tests.harness.tester.instructor.roster.quick_commands import PARTIAL, File, QuickCourse
 
 pytestmark = pytest.mark.slow
 

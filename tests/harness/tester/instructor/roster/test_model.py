@@ -11,20 +11,20 @@ import pytest
 from hypothesis import Phase, given, note, seed, settings
 from hypothesis import strategies as st
 
-from tester.course.rules.arrival import Arrival
-from tester.course.runs.scores import SubmissionScore
+from tester.course.grading.scores import SubmissionScore
+from tester.course.settings.arrival import Arrival
+from tester.instructor.gradebook import feedback, upload, written_grades
 from tester.instructor.platforms import moodle
-from tester.instructor.results import feedback, upload, written_grades
-from tester.instructor.term import exceptions_list, read_class
-from tester.instructor.term.facts import Facts
-from tester.instructor.term.matching import Matcher
-from tester.instructor.term.repairs import Repairs
-from tester.instructor.term.todays_rules import CourseFile
-from tests.harness.tester.instructor.term.checked_term import Mismatch
-from tests.harness.tester.instructor.term.course_systems import SYSTEMS
-from tests.harness.tester.instructor.term.moodle_term import run_moodle_term
-from tests.harness.tester.instructor.term.quick_commands import stand_ins
-from tests.harness.tester.instructor.term.random_term import run_term
+from tester.instructor.roster import exceptions_list, read_class
+from tester.instructor.roster.facts import Facts
+from tester.instructor.roster.matching import Matcher
+from tester.instructor.roster.repairs import Repairs
+from tester.instructor.roster.todays_rules import CourseFile
+from tests.harness.tester.instructor.roster.checked_term import Mismatch
+from tests.harness.tester.instructor.roster.course_systems import SYSTEMS
+from tests.harness.tester.instructor.roster.moodle_term import run_moodle_term
+from tests.harness.tester.instructor.roster.quick_commands import stand_ins
+from tests.harness.tester.instructor.roster.random_term import run_term
 
 pytestmark = pytest.mark.slow
 

@@ -6,8 +6,8 @@ from dataclasses import replace
 
 import pytest
 
-from tester.course.runs.grades_database import Store
-from tests.harness.tester.instructor.term.quick_commands import PARTIAL, File, QuickCourse
+from tester.course.grading.grades_database import Store
+from tests.harness.tester.instructor.roster.quick_commands import PARTIAL, File, QuickCourse
 
 pytestmark = pytest.mark.slow
 

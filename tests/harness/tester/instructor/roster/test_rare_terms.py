@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.harness.tester.instructor.term.quick_commands import File, QuickCourse
+from tests.harness.tester.instructor.roster.quick_commands import File, QuickCourse
 
 EXCEPTIONS = "name,part,extension,points,adjustment,reason\n"
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from labrpc.errors import UsageError
-from tests.harness.tester.instructor.term.quick_commands import PARTIAL, File, QuickCourse
+from tests.harness.tester.instructor.roster.quick_commands import PARTIAL, File, QuickCourse
 
 DOWNLOAD = "lab-submissions"
 

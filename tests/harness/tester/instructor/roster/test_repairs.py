@@ -7,9 +7,9 @@ import shutil
 
 import pytest
 
-from tester.instructor.intake.read_download import take_all
+from tester.instructor.roster.downloads.read_download import take_all
 from tests.harness.tester.course.handed_in import make_folder, make_zip
-from tests.harness.tester.instructor.term.quick_commands import FULL, PARTIAL, File
+from tests.harness.tester.instructor.roster.quick_commands import FULL, PARTIAL, File
 
 pytestmark = pytest.mark.slow
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from tests.harness.tester.instructor.term.quick_commands import PARTIAL, File, QuickCourse
+from tests.harness.tester.instructor.roster.quick_commands import PARTIAL, File, QuickCourse
 
 ROSTER = """username,first_name,last_name,email,section,github_id,role
 xk42,,,kim@example.edu,,14,student

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from tests.harness.tester.instructor.term.quick_commands import PARTIAL, File, QuickCourse
+from tests.harness.tester.instructor.roster.quick_commands import PARTIAL, File, QuickCourse
 
 pytestmark = pytest.mark.slow
 

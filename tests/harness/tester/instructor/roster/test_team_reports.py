@@ -6,9 +6,10 @@ import re
 
 import pytest
 
-from tester.instructor.results import feedback, student_page, write_results
-from tests.harness.tester.instructor.results.test_feedback import unzipped
-from tests.harness.tester.instructor.term.quick_commands import PARTIAL, File, QuickCourse
+from tester.instructor.gradebook import feedback
+from tester.instructor.results import student_page, write_results
+from tests.harness.tester.instructor.gradebook.test_feedback import unzipped
+from tests.harness.tester.instructor.roster.quick_commands import PARTIAL, File, QuickCourse
 
 pytestmark = pytest.mark.slow
 

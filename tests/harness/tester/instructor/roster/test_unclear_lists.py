@@ -7,7 +7,7 @@ import json
 import pytest
 
 from labrpc.errors import UsageError
-from tests.harness.tester.instructor.term.quick_commands import PARTIAL, File
+from tests.harness.tester.instructor.roster.quick_commands import PARTIAL, File
 
 RED = "name,team\nAnn,red\nBo,red"
 

@@ -15,12 +15,12 @@ from labrpc.wire.journal import Sent
 from tester.clusters.raft_cluster import RaftCluster
 from tester.clusters.run import Options, Run
 from tester.engine.graded import graded_tests
-from tester.instructor import correct_designs
-from tester.instructor.planted_changes import CORRECT
+from tester.instructor.samples import correct_designs
+from tester.instructor.samples.planted_changes import CORRECT
 from tester.judge.graded_rules import FAST_PUTS, FEW_RPCS
 from tester.judge.progress import APPLIED_IN_TIME
-from tester.judge.trace.payload_decoding import message_body
 from tester.parts import PARTS
+from tester.trace.payload_decoding import message_body
 from tests.harness.conftest import ROOT, FixedDisturbance
 from tests.harness.solutions import attempt, plant
 

@@ -8,7 +8,7 @@ import pytest
 
 from labrpc.errors import UsageError
 from tester.clusters.options import Options
-from tester.instructor.planted_changes import CORRECT, ChangedSolution, Replacement
+from tester.instructor.samples.planted_changes import CORRECT, ChangedSolution, Replacement
 from tests.harness.conftest import ROOT
 from tests.harness.own_pytest import run_tester
 

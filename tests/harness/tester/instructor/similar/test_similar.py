@@ -17,10 +17,11 @@ from typer.testing import CliRunner
 from labrpc.errors import UsageError
 from tester.base.course_parts import use_course
 from tester.cli import app
-from tester.course.rules.course_rules import Rules
-from tester.course.runs.grades_database import Store
+from tester.course.grading.grades_database import Store
+from tester.course.settings.course_rules import Rules
 from tester.course.submission.submission import Submission
-from tester.instructor.planted_changes import ChangedSolution
+from tester.instructor.roster.migrate import open_store
+from tester.instructor.samples.planted_changes import ChangedSolution
 from tester.instructor.similar.fingerprints import Index, functions_in
 from tester.instructor.similar.similar_code import (
     GIVES_RAFT,
@@ -32,7 +33,6 @@ from tester.instructor.similar.similar_code import (
     similar_line,
 )
 from tester.instructor.similar.similar_export import export
-from tester.instructor.term.migrate import open_store
 from tests.harness.conftest import ROOT
 from tests.harness.tester.course.made_up import a_rule
 

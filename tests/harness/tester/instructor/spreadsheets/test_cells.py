@@ -13,11 +13,11 @@ import openpyxl
 import pytest
 
 from labrpc.errors import UsageError
-from tester.instructor.intake.students_in_list import identity_in
-from tester.instructor.lists import workbook
-from tester.instructor.lists.safe_text import cell, csv_text
-from tester.instructor.lists.spreadsheet import SheetRow, read_table
-from tester.instructor.results.gradebook import Filled
+from tester.instructor.gradebook.command import Filled
+from tester.instructor.roster.downloads.students_in_list import identity_in
+from tester.instructor.spreadsheets import workbook
+from tester.instructor.spreadsheets.safe_text import cell, csv_text
+from tester.instructor.spreadsheets.spreadsheet import SheetRow, read_table
 
 AT = datetime(2025, 5, 5, 18, 30, 40)
 CELLS = [

@@ -9,8 +9,8 @@ import openpyxl
 import pytest
 
 from labrpc.errors import UsageError
-from tester.instructor.lists.archives import zipped
-from tester.instructor.lists.spreadsheet import read_table
+from tester.instructor.spreadsheets.archives import zipped
+from tester.instructor.spreadsheets.spreadsheet import read_table
 
 
 def refusal_of(path: Path) -> str:

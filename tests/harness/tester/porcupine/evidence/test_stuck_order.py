@@ -6,7 +6,7 @@ import pytest
 
 from tester.clusters.own.class_model import Asked, Told, class_model
 from tester.porcupine import Model, Operation, check_operations_verbose
-from tester.porcupine.explain import named_in, suspects_in
+from tester.porcupine.evidence.explain import named_in, suspects_in
 
 
 class Office:

@@ -21,8 +21,8 @@ from tester.porcupine import (
     transaction_model,
     verify_linearization,
 )
-from tester.porcupine.decide_transactions import analyse, legal_beginning
-from tester.porcupine.dependency_graph import Anomaly
+from tester.porcupine.models.decide_transactions import analyse, legal_beginning
+from tester.porcupine.models.dependency_graph import Anomaly
 from tests.harness.tester.porcupine.brute_force import is_linearizable
 from tests.harness.tester.porcupine.transaction_histories import FAULTS, formula_history, long_history, small_history
 

@@ -21,11 +21,11 @@ from tester.porcupine import (
     queue_model,
     time_limit,
     verify_linearization,
-    wing_gong_search,
 )
 from tester.porcupine.model_steps import Stepper
-from tester.porcupine.partition_check import PartitionCheck
-from tester.porcupine.wing_gong_search import TextbookSearch
+from tester.porcupine.search import wing_gong_search
+from tester.porcupine.search.partition_check import PartitionCheck
+from tester.porcupine.search.wing_gong_search import TextbookSearch
 from tests.harness.tester.porcupine.compare_methods import bare
 from tests.harness.tester.porcupine.generated_histories import MODELS, simulate
 

@@ -6,26 +6,26 @@ import re
 
 import pytest
 
-from labrpc.hosts.code.project import Project
+from labrpc.base.project import Project
 from tester.clusters.own_cluster import ClassCluster
 from tester.clusters.run import Options, Run
 from tester.engine.attempt import attempt
-from tester.instructor.planted_changes import ChangedSolution, Replacement
+from tester.instructor.samples.planted_changes import ChangedSolution, Replacement
 from tester.report.causes.code_facts import CodeFacts
 from tester.report.causes.dependencies import Dependencies
 from tester.report.causes.excerpts import Excerpt
 from tester.report.causes.links import Links
 from tester.report.causes.shown_calls import Call
-from tester.report.failures.code_section import code_lines
-from tester.report.failures.evidence import Evidence
-from tester.report.failures.second_run import second_run
+from tester.report.compose.code_section import code_lines
+from tester.report.compose.evidence import Evidence
+from tester.report.compose.second_run import second_run
+from tester.report.drawings.page_calls import calls_html
+from tester.report.drawings.page_cause import PageCause
 from tester.report.story.events import Kind
-from tester.report.timeline.page_calls import calls_html
-from tester.report.timeline.page_cause import PageCause
 from tests.harness.audit.failures import CATCHES, failure_of
 from tests.harness.conftest import ROOT
 from tests.harness.solutions import changed_reference, plant_mutant
-from tests.harness.tester.report.failures.test_leads import rows
+from tests.harness.tester.report.causes.test_leads import rows
 
 pytestmark = pytest.mark.slow
 

@@ -15,15 +15,15 @@ from tester.cli import app
 from tester.clusters.run import Options, Run
 from tester.engine.attempt import attempt
 from tester.engine.graded import graded_test
-from tester.instructor.planted_changes import ChangedSolution
+from tester.instructor.samples.planted_changes import ChangedSolution
 from tester.report.causes.code_facts import CodeFacts
 from tester.report.causes.dependencies import Dependencies
-from tester.report.failures import folder
-from tester.report.failures.evidence import Evidence
-from tester.report.failures.folder import write_run
-from tester.report.failures.report import Report
-from tester.report.failures.report_text import report_text
-from tester.report.failures.second_run import second_run
+from tester.report.compose.evidence import Evidence
+from tester.report.compose.report import Report
+from tester.report.compose.report_text import report_text
+from tester.report.compose.second_run import second_run
+from tester.report.saved import folder
+from tester.report.saved.folder import write_run
 from tests.harness.conftest import ROOT
 from tests.harness.pages import settle
 from tests.harness.report_reading import code_section, flattened
@@ -143,7 +143,7 @@ def test_the_lines_behind_a_message_of_an_async_raft_are_those_of_its_own_task(f
 
 @pytest.mark.weekly
 def test_a_report_shows_no_line_from_before_its_recording_began(failed, tmp_path, monkeypatch):
-    monkeypatch.setattr("tester.report.failures.second_run.RECORDED_EVENTS", 500)
+    monkeypatch.setattr("tester.report.compose.second_run.RECORDED_EVENTS", 500)
     solution = tmp_path / "solution"
     for package in ("raft", "kvraft", "shardkv"):
         shutil.copytree(ROOT / package, solution / package)

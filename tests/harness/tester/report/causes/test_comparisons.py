@@ -11,28 +11,28 @@ import pytest
 from labrpc.analysis.recording.recording import Origin
 from labrpc.analysis.recording.thread_waits import Wait
 from labrpc.base.code_rules import HANDLERS_RETURN
-from labrpc.virtual.green_thread import STALLED
+from labrpc.machine.green_thread import STALLED
 from labrpc.wire.journal import Booted, Faulted
 from tester.base.text import contrasted
 from tester.clusters.run import Options, Plan, Run, Stretch
 from tester.engine.attempt import attempt
 from tester.engine.graded import graded_test
-from tester.instructor import correct_designs
-from tester.instructor.planted_changes import ChangedSolution, Replacement
+from tester.instructor.samples import correct_designs
+from tester.instructor.samples.planted_changes import ChangedSolution, Replacement
 from tester.judge.linearizability import LINEARIZABLE
 from tester.judge.recoverable import RECOVERABLE
 from tester.judge.saved_first import VOTE_SAVED
-from tester.judge.trace.journal_reader import read
-from tester.judge.trace.source_lines import SourceLines
 from tester.report.case import Case
 from tester.report.causes.comparisons.compare import compare
 from tester.report.causes.comparisons.differences import difference
 from tester.report.causes.comparisons.source_facts import SourceFacts
 from tester.report.causes.comparisons.stuck_work import stuck_work
 from tester.report.causes.find_causes import find_causes
-from tester.report.failures.evidence import Evidence
-from tester.report.failures.report import Report
-from tester.report.failures.second_run import second_run
+from tester.report.compose.evidence import Evidence
+from tester.report.compose.report import Report
+from tester.report.compose.second_run import second_run
+from tester.trace.journal_reader import read
+from tester.trace.source_lines import SourceLines
 from tests.harness.conftest import ROOT
 from tests.harness.journals import MS
 from tests.harness.solutions import changed_reference, plant_mutant

@@ -7,8 +7,8 @@ import shutil
 
 import pytest
 
-from tester.instructor.planted_changes import ChangedSolution, Replacement
-from tester.report.failures.short_report import short_report
+from tester.instructor.samples.planted_changes import ChangedSolution, Replacement
+from tester.report.compose.short_report import short_report
 from tests.harness.audit.failures import failure_of
 from tests.harness.conftest import ROOT
 from tests.harness.own_pytest import run_tester

@@ -6,7 +6,7 @@ import random
 
 import pytest
 
-from labrpc.hosts.code.project import Project
+from labrpc.base.project import Project
 from tester.clusters.own_cluster import ClassCluster
 from tester.clusters.run import Options, Plan, Run, Stretch
 from tester.report.causes.code_facts import CodeFacts

@@ -5,8 +5,8 @@ import pytest
 from labrpc.base.code_rules import THREADS_SURVIVE
 from labrpc.base.verdict import ERROR
 from labrpc.wire.grpc_frames import NOTE_TAG
-from tester.judge.trace.run_elements import Note, RunTrace
 from tester.report.causes.comparisons.failed_grpc_calls import failed_grpc_call
+from tester.trace.run_elements import Note, RunTrace
 
 
 @pytest.mark.parametrize(

@@ -7,13 +7,13 @@ from dataclasses import replace
 
 import pytest
 
-from labrpc.hosts.code.project import Project
+from labrpc.base.project import Project
 from tester.clusters.own_cluster import ClassCluster
 from tester.clusters.run import Options, Run
 from tester.engine.attempt import attempt
-from tester.report.failures.evidence import Evidence
-from tester.report.failures.report import Report
-from tester.report.failures.second_run import second_run
+from tester.report.compose.evidence import Evidence
+from tester.report.compose.report import Report
+from tester.report.compose.second_run import second_run
 from tests.harness.audit import calls
 from tests.harness.audit.checks import Audit
 from tests.harness.audit.failures import CATCHES, Failure, failure_of

@@ -9,12 +9,12 @@ import pytest
 from tester.clusters.run import Options, Run
 from tester.clusters.situations import commits, service_races
 from tester.engine.attempt import attempt
-from tester.report.failures.evidence import Evidence
-from tester.report.failures.report import Report
-from tester.report.failures.second_run import second_run
+from tester.report.compose.evidence import Evidence
+from tester.report.compose.report import Report
+from tester.report.compose.second_run import second_run
 from tests.harness.audit.held_threads import is_about_a_thread
 from tests.harness.solutions import changed_reference, plant_mutant
-from tests.harness.tester.report.failures.test_writers import rows
+from tests.harness.tester.report.causes.test_writers import rows
 
 pytestmark = pytest.mark.slow
 

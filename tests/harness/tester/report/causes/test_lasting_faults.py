@@ -8,14 +8,14 @@ from labrpc.base.code_rules import CALLS_RETURN
 from labrpc.wire.codec import encode
 from labrpc.wire.journal import Booted, Controlled, Faulted, Stopped
 from tester.judge.elections import ONE_VOTE
-from tester.judge.trace import faults as fault_table
-from tester.judge.trace.faults import Blocks, Fault
-from tester.judge.trace.journal_reader import read
 from tester.report.case import Case
 from tester.report.causes.lasting_faults import obstacle
+from tester.report.drawings.pictures.picture import Scene
 from tester.report.story.events import Shape
 from tester.report.story.listing import listing_of
-from tester.report.timeline.pictures.picture import Scene
+from tester.trace import faults as fault_table
+from tester.trace.faults import Blocks, Fault
+from tester.trace.journal_reader import read
 from tests.harness.journals import MS, sent
 from tests.harness.tester.report.story.made_up_runs import told
 from tests.harness.verdicts import golden

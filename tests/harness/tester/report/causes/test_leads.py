@@ -10,7 +10,7 @@ from tester.clusters.own_cluster import ClassCluster
 from tester.judge.elections import ONE_VOTE
 from tests.harness.audit.failures import CATCHES, failure_of
 from tests.harness.solutions import changed_reference, plant_mutant
-from tests.harness.tester.report.failures.test_first_call import report_of
+from tests.harness.tester.report.causes.test_first_call import report_of
 
 
 @pytest.fixture

@@ -4,14 +4,14 @@ from __future__ import annotations
 
 import pytest
 
-from labrpc.hosts.code.project import Project
+from labrpc.base.project import Project
 from tester.clusters.own_cluster import ClassCluster
 from tester.clusters.run import Options, Run
 from tester.engine.attempt import attempt
 from tester.report.causes.code_facts import CodeFacts
 from tester.report.causes.dependencies import Dependencies
 from tester.report.causes.outcomes import outcome_of
-from tester.report.failures.second_run import second_run
+from tester.report.compose.second_run import second_run
 
 OUTCOME_BY_STATEMENT = {
     "if term > self.term:": "true: 3 > 2",

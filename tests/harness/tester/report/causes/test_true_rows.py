@@ -12,10 +12,10 @@ import pytest
 from tester.clusters.run import Options, Run
 from tester.engine.attempt import attempt
 from tester.engine.graded import graded_test
-from tester.judge.trace.source_lines import statements_by_line
-from tester.report.failures.evidence import Evidence
-from tester.report.failures.report import Report
-from tester.report.failures.second_run import second_run
+from tester.report.compose.evidence import Evidence
+from tester.report.compose.report import Report
+from tester.report.compose.second_run import second_run
+from tester.trace.source_lines import statements_by_line
 from tests.harness.marks import weekly
 from tests.harness.solutions import plant_mutant
 

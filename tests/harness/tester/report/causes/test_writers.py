@@ -7,10 +7,10 @@ import contextlib
 import pytest
 
 from tester.clusters.own_cluster import ClassCluster
-from tester.report.failures.short_report import short_report
+from tester.report.compose.short_report import short_report
 from tests.harness.audit.failures import CATCHES, failure_of
 from tests.harness.solutions import plant_mutant
-from tests.harness.tester.report.failures.test_first_call import report_of
+from tests.harness.tester.report.causes.test_first_call import report_of
 
 
 class WrongAnswer:

@@ -19,7 +19,6 @@ from tester.judge.commitment import ON_A_MAJORITY
 from tester.judge.elections import ONE_VOTE
 from tester.judge.following import KEEPS_ITS_LOG
 from tester.judge.graded_rules import STEADY_TERM
-from tester.judge.trace.journal_reader import read
 from tester.report.case import Case
 from tester.report.clues import (
     answering,
@@ -34,6 +33,7 @@ from tester.report.clues import (
     waiting,
 )
 from tester.report.clues.clue import Finder
+from tester.trace.journal_reader import read
 from tests.harness.conftest import ROOT
 from tests.harness.journals import MS, journal_of, sent
 from tests.harness.verdicts import golden

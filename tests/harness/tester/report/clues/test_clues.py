@@ -8,7 +8,7 @@ from labrpc.base.verdict import ASSERTION
 from tester.clusters.run import Options, Run
 from tester.engine.attempt import attempt
 from tester.engine.graded import graded_test
-from tester.instructor import correct_designs
+from tester.instructor.samples import correct_designs
 from tester.judge.clerk_rules import ONE_HOLDER
 from tester.judge.graded_rules import SENDS_AGAIN
 from tester.judge.linearizability import LINEARIZABLE
@@ -16,8 +16,8 @@ from tester.judge.log_matching import TERMS_RISE
 from tester.judge.progress import LEADER_IN_TIME
 from tester.report.case import Case
 from tester.report.clues.find_clues import FINDERS, clues_of
-from tester.report.failures.evidence import Evidence
-from tester.report.failures.report import Report
+from tester.report.compose.evidence import Evidence
+from tester.report.compose.report import Report
 from tests.harness.conftest import ROOT
 from tests.harness.solutions import plant, plant_mutant
 

@@ -10,8 +10,8 @@ from kvraft import Err, GetArgs, GetReply, PutArgs, PutReply
 from labrpc.wire.codec import Record, encode
 from labrpc.wire.journal import Applied, Booted, Delivered, Sent
 from tester.judge.operation_story import OperationStory
-from tester.judge.trace.journal_reader import read
 from tester.porcupine import KvInput, KvOutput, Operation
+from tester.trace.journal_reader import read
 from tests.harness.tester.report.clues.test_claims import append
 
 MS = 1_000_000

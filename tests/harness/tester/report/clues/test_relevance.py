@@ -20,7 +20,6 @@ from tester.judge.election_timers import TIMER_RESET
 from tester.judge.elections import ONE_VOTE
 from tester.judge.linearizability import LINEARIZABLE
 from tester.judge.progress import APPLIED_IN_TIME, LEADER_IN_TIME
-from tester.judge.trace.journal_reader import read
 from tester.judge.up_to_date import OFFERS_ITS_LOG
 from tester.report.case import Case
 from tester.report.clues.answering import refusal_forgotten
@@ -29,10 +28,11 @@ from tester.report.clues.clue import Clue, Finder, explains
 from tester.report.clues.find_clues import FINDERS, clues_of
 from tester.report.clues.relevance import Relevance
 from tester.report.clues.sharding import what_it_keeps_asking
-from tester.report.failures.evidence import Evidence
-from tester.report.failures.relevant_races import relevant_races
-from tester.report.failures.report import Report
-from tester.report.failures.report_text import report_text
+from tester.report.compose.evidence import Evidence
+from tester.report.compose.relevant_races import relevant_races
+from tester.report.compose.report import Report
+from tester.report.compose.report_text import report_text
+from tester.trace.journal_reader import read
 from tests.harness.tester.report.clues.test_claims import APPEND, VOTE, Story, append, vote
 
 INSTALL = "Raft.install_snapshot"

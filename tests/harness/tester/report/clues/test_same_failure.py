@@ -14,8 +14,6 @@ from tester.judge.following import KEEPS_ACKNOWLEDGED
 from tester.judge.progress import LEADER_IN_TIME
 from tester.judge.recoverable import RECOVERABLE
 from tester.judge.saved_first import VOTE_SAVED
-from tester.judge.trace.journal_reader import read
-from tester.judge.trace.snapshot_sources import SnapshotSource
 from tester.report.causes.chain import ChainLine, Link
 from tester.report.causes.find_causes import Causes
 from tester.report.causes.influence import Influence
@@ -23,8 +21,10 @@ from tester.report.clues.breaches import can_explain
 from tester.report.clues.clue import Clue
 from tester.report.clues.refusing import conflict_kept
 from tester.report.clues.relevance import Relevance
-from tester.report.failures.relevant_races import relevant_races
-from tester.report.failures.remarks import relevant_remarks
+from tester.report.compose.relevant_races import relevant_races
+from tester.report.compose.remarks import relevant_remarks
+from tester.trace.journal_reader import read
+from tester.trace.snapshot_sources import SnapshotSource
 from tests.harness.tester.report.clues.test_claims import APPEND, Story, append
 from tests.harness.tester.report.clues.test_relevance import INSTALL, apply, judged, snapshot
 

@@ -6,9 +6,9 @@ import pytest
 from rich.cells import cell_len
 
 from tester.report.causes.chain import ChainLine, Link
-from tester.report.failures.code_section import code_lines
-from tester.report.timeline.page_calls import calls_html
-from tester.report.timeline.page_cause import PageCause
+from tester.report.compose.code_section import code_lines
+from tester.report.drawings.page_calls import calls_html
+from tester.report.drawings.page_cause import PageCause
 from tests.harness.audit.failures import failure_of
 from tests.harness.solutions import plant_mutant
 from tests.harness.verdicts import golden

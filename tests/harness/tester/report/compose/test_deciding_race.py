@@ -4,15 +4,15 @@ from __future__ import annotations
 
 import pytest
 
-from labrpc.hosts.code.project import Project
+from labrpc.base.project import Project
 from tester.clusters.own_cluster import ClassCluster
 from tester.clusters.run import Options, Run
 from tester.engine.attempt import attempt
 from tester.judge.data_races import describe
-from tester.report.failures.evidence import Evidence
-from tester.report.failures.report import Report
-from tester.report.failures.second_run import second_run
-from tests.harness.tester.report.failures.test_call_details import of_go_shaped, of_mutant
+from tester.report.compose.evidence import Evidence
+from tester.report.compose.report import Report
+from tester.report.compose.second_run import second_run
+from tests.harness.tester.report.causes.test_call_details import of_go_shaped, of_mutant
 
 pytestmark = pytest.mark.slow
 

@@ -8,7 +8,7 @@ from labrpc.base.verdict import ASSERTION
 from tester.judge.elections import ONE_VOTE
 from tester.judge.graded_rules import FEW_RPCS
 from tester.judge.old_verdicts import read_old_verdict
-from tester.report.failures.failure_kinds import FailedRun, rule_summary
+from tester.report.compose.failure_kinds import FailedRun, rule_summary
 from tests.harness.conftest import ROOT
 from tests.harness.solutions import plant_mutant
 from tests.harness.verdicts import golden

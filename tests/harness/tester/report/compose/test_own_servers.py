@@ -6,17 +6,17 @@ from types import SimpleNamespace
 
 import pytest
 
-from labrpc.hosts.code.libraries import finder
+from labrpc.machine.libraries import finder
 from labrpc.wire.journal import Faulted
 from tester.clusters.own.find_project import ProjectSettings
 from tester.clusters.own_cluster import OwnCluster
 from tester.clusters.run import Options, Run
 from tester.engine.attempt import attempt
-from tester.report.failures.evidence import Evidence
-from tester.report.failures.report import Report
-from tester.report.failures.second_run import second_run
+from tester.report.compose.evidence import Evidence
+from tester.report.compose.report import Report
+from tester.report.compose.second_run import second_run
 from tester.report.story.events import ARROWS, Kind
-from tests.harness.tester.report.failures.ticket_roll import Roll
+from tests.harness.tester.report.compose.ticket_roll import Roll
 
 KIOSK = """\
 import socket, socketserver, time

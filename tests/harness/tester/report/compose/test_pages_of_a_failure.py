@@ -11,10 +11,10 @@ from labrpc.base.host_names import host_title
 from tester.clusters.run import Options, Run
 from tester.engine.attempt import attempt
 from tester.engine.graded import graded_test
-from tester.report.failures.evidence import Evidence
-from tester.report.failures.folder import write_run
-from tester.report.failures.report import Report
-from tester.report.failures.second_run import second_run
+from tester.report.compose.evidence import Evidence
+from tester.report.compose.report import Report
+from tester.report.compose.second_run import second_run
+from tester.report.saved.folder import write_run
 from tests.harness.audit.failures import CATCHES
 from tests.harness.pages import LAPTOP, chart_texts, settle
 from tests.harness.solutions import changed_reference, plant_mutant

@@ -11,7 +11,7 @@ from tester.clusters.run import Options, Plan, Run
 from tester.engine.attempt import attempt, execute
 from tester.engine.graded import graded_test
 from tester.engine.interrupts import TookTooLong
-from tester.report.failures.second_run import second_run
+from tester.report.compose.second_run import second_run
 from tests.harness.solutions import plant_mutant
 
 TEST = graded_test("test_many_elections")
@@ -44,7 +44,7 @@ def test_the_end_of_a_shortened_run_is_no_symptom(failing):
 
 @pytest.mark.slow
 def test_the_end_after_enough_events_is_no_symptom(failing, monkeypatch):
-    monkeypatch.setattr("tester.report.failures.second_run._LATER_EVENTS", 1)
+    monkeypatch.setattr("tester.report.compose.second_run._LATER_EVENTS", 1)
     assert later_symptoms(failing) == []
 
 

@@ -26,16 +26,16 @@ from tester.report.causes.chain import ChainLine, Finding, Link
 from tester.report.causes.find_causes import Causes
 from tester.report.causes.influence import Influence
 from tester.report.clues.clue import Clue
-from tester.report.failures.evidence import Evidence
-from tester.report.failures.log_lines import ESCAPES
-from tester.report.failures.remarks import relevant_remarks, remarked_events
-from tester.report.failures.report import Report
-from tester.report.failures.report_page import report_page
-from tester.report.failures.report_text import report_text
-from tester.report.failures.short_report import short_report
+from tester.report.compose.evidence import Evidence
+from tester.report.compose.log_lines import ESCAPES
+from tester.report.compose.remarks import relevant_remarks, remarked_events
+from tester.report.compose.report import Report
+from tester.report.compose.report_page import report_page
+from tester.report.compose.report_text import report_text
+from tester.report.compose.short_report import short_report
+from tester.report.drawings.pictures.choice import picture_of
 from tester.report.story.events import Kind
 from tester.report.story.selection import story_of
-from tester.report.timeline.pictures.choice import picture_of
 from tests.harness.report_reading import code_section, flattened
 from tests.harness.solutions import plant_mutant
 from tests.harness.tester.report.story.made_up_runs import told

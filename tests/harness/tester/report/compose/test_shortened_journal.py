@@ -25,12 +25,13 @@ from labrpc.wire.journal import (
 )
 from tester.cli import app
 from tester.engine.interrupts import TookTooLong
-from tester.judge.trace.journal_reader import read
-from tester.judge.trace.run_elements import LEFT_OUT
-from tester.report.failures import evidence, folder
-from tester.report.failures.evidence import Evidence
-from tester.report.failures.shortened_journal import shortened
-from tester.report.timeline.html_page import write_page
+from tester.report.compose import evidence
+from tester.report.compose.evidence import Evidence
+from tester.report.compose.shortened_journal import shortened
+from tester.report.drawings.html_page import write_page
+from tester.report.saved import folder
+from tester.trace.journal_reader import read
+from tester.trace.run_elements import LEFT_OUT
 from tests.harness.journals import MS, journal_of, sent, written
 from tests.harness.pages import settle
 

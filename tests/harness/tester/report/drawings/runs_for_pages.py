@@ -23,8 +23,8 @@ from labrpc.wire.journal import (
     Saving,
     Stopped,
 )
-from tester.judge.trace.run_elements import Message, Note, Progress, RoleSpan, RunTrace
 from tester.porcupine import KvInput, KvOutput, Operation
+from tester.trace.run_elements import Message, Note, Progress, RoleSpan, RunTrace
 from tests.harness.journals import MS, sent
 
 __all__ = ["OPERATIONS", "journal", "lasting", "synthetic"]

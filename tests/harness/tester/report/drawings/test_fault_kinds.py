@@ -14,13 +14,13 @@ from labrpc.base.decision_ledger import Ledger
 from labrpc.base.random_streams import Events, Streams
 from labrpc.simulation.network import Network
 from labrpc.wire.journal import Booted, Faulted
-from tester.judge.trace.faults import FAULTS, fault_of
-from tester.judge.trace.journal_reader import read
-from tester.judge.trace.run_elements import RunTrace
+from tester.report.drawings.decisions_in_words import describe
+from tester.report.drawings.page_data import data_of
+from tester.report.drawings.perfetto import trace_events
 from tester.report.story.listing import listing_of
-from tester.report.timeline.decisions_in_words import describe
-from tester.report.timeline.page_data import data_of
-from tester.report.timeline.perfetto import trace_events
+from tester.trace.faults import FAULTS, fault_of
+from tester.trace.journal_reader import read
+from tester.trace.run_elements import RunTrace
 from tests.harness.tester.report.story.made_up_runs import told
 
 ROOT = Path(__file__).parents[5]
@@ -135,17 +135,17 @@ def test_the_story_of_a_shrunk_run_tells_an_unknown_kind_as_it_is():
     assert sentence.text.endswith("flood rack {7}")
 
 
-_PATCHED = "labrpc/simulation/network.py", "tester/clusters/storm/faults.py", "tester/judge/trace/faults.py"
+_PATCHED = "labrpc/simulation/network.py", "tester/clusters/storm/faults.py", "tester/trace/faults.py"
 
 _WITH_THE_EXAMPLE = """
 import runpy, sys
 from unittest.mock import Mock
-sys.modules["tester.judge.trace.faults"] = faults = type(sys)("faults")
-vars(faults).update(runpy.run_path("tester/judge/trace/faults.py"))
+sys.modules["tester.trace.faults"] = faults = type(sys)("faults")
+vars(faults).update(runpy.run_path("tester/trace/faults.py"))
 from labrpc.wire.journal import Faulted
 from labrpc.base.random_streams import Streams
 from tester.report.story.listing import listing_of
-from tester.judge.trace.journal_reader import read
+from tester.trace.journal_reader import read
 
 network, events = runpy.run_path("labrpc/simulation/network.py")["Network"](Streams(1)), []
 network.listeners.append(lambda kind, detail: events.append(Faulted(1, kind, detail)))

@@ -14,14 +14,14 @@ from labrpc.wire.codec import Record
 from tester.clusters.kv_traffic import run_traffic
 from tester.clusters.run import Run
 from tester.clusters.service_cluster import ReplicatedKVCluster
-from tester.judge.trace.journal_reader import read
-from tester.judge.trace.message_text import call_text, fields_of, label_of, words
-from tester.judge.trace.run_elements import Message, RunTrace
 from tester.porcupine import KvInput, KvOutput, Operation, check_operations_verbose, kv_model
-from tester.report.timeline.html_page import page_html, write_page
+from tester.report.drawings.html_page import page_html, write_page
+from tester.trace.journal_reader import read
+from tester.trace.message_text import call_text, fields_of, label_of, words
+from tester.trace.run_elements import Message, RunTrace
 from tests.harness.journals import MS
 from tests.harness.pages import HOSTILE, Page, assert_loads_nothing, data_of
-from tests.harness.tester.report.timeline.runs_for_pages import OPERATIONS, journal, lasting, synthetic
+from tests.harness.tester.report.drawings.runs_for_pages import OPERATIONS, journal, lasting, synthetic
 
 
 def host_names(data: dict[str, Any], column: list[int]) -> list[str]:
@@ -265,5 +265,5 @@ def test_it_is_written_to_a_path(tmp_path):
 
 
 def test_the_parts_of_the_page_are_short():
-    for part in resources.files("tester.report.timeline").joinpath("page").iterdir():
+    for part in resources.files("tester.report.drawings").joinpath("page").iterdir():
         assert len(part.read_text(encoding="utf-8").splitlines()) < 500, part.name

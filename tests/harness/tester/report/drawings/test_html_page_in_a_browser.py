@@ -21,13 +21,13 @@ from labrpc.wire.journal import (
     Stopped,
 )
 from tester.judge.linearizability import LINEARIZABLE
-from tester.judge.trace.journal_reader import read
-from tester.judge.trace.run_elements import RunTrace
 from tester.porcupine import KvInput, KvOutput, Operation, check_operations_verbose, kv_model
-from tester.report.timeline.html_page import write_page
+from tester.report.drawings.html_page import write_page
+from tester.trace.journal_reader import read
+from tester.trace.run_elements import RunTrace
 from tests.harness.journals import MS, sent
 from tests.harness.pages import HOSTILE, IN_LIGHT_AND_DARK, chart_texts, settle
-from tests.harness.tester.report.timeline.runs_for_pages import OPERATIONS, journal, lasting, synthetic
+from tests.harness.tester.report.drawings.runs_for_pages import OPERATIONS, journal, lasting, synthetic
 
 pytestmark = pytest.mark.slow
 

@@ -11,12 +11,12 @@ from labrpc.wire.journal import Booted, Controlled, Delivered, Journal, Returned
 from tester.judge.clerk_rules import ClerkRules
 from tester.judge.linearizability import refutation_of, time_of_failure
 from tester.judge.shard_rules import NO_LOST_PUT
-from tester.judge.trace.journal_reader import read
 from tester.porcupine import KvInput, KvOutput, Operation, kv_model
 from tester.report.case import Case
 from tester.report.causes.lock_holds import holds_of
 from tester.report.story.listing import listing_of
 from tester.report.story.selection import story_of
+from tester.trace.journal_reader import read
 from tests.harness.journals import MS, sent
 from tests.harness.tester.report.story.made_up_runs import told
 

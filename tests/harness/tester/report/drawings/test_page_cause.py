@@ -14,22 +14,22 @@ from labrpc.wire.codec import encode
 from labrpc.wire.journal import Delivered, Printed, Returned, Saving, Sent
 from labrpc.wire.races import Access, Race
 from tester.clusters.run import Options, Run
+from tester.commands.saved_runs.timeline import show_timeline
 from tester.engine.attempt import attempt
 from tester.engine.graded import graded_test
-from tester.judge.trace.journal_reader import read
 from tester.report.causes.chain import ChainLine, Finding, Link
-from tester.report.failures.evidence import Evidence
-from tester.report.failures.find_run import find_run
-from tester.report.failures.folder import CAUSE, keep
-from tester.report.failures.report import Report
-from tester.report.failures.second_run import second_run
-from tester.report.failures.timeline_command import show_timeline
-from tester.report.timeline.html_page import write_page
-from tester.report.timeline.page_cause import PageCause
+from tester.report.compose.evidence import Evidence
+from tester.report.compose.report import Report
+from tester.report.compose.second_run import second_run
+from tester.report.drawings.html_page import write_page
+from tester.report.drawings.page_cause import PageCause
+from tester.report.saved.find_run import find_run
+from tester.report.saved.folder import CAUSE, keep
+from tester.trace.journal_reader import read
 from tests.harness.journals import MS, sent
 from tests.harness.pages import HOSTILE, chart_texts, data_of, overlaps, settle
 from tests.harness.solutions import plant_mutant
-from tests.harness.tester.report.timeline.runs_for_pages import journal, lasting
+from tests.harness.tester.report.drawings.runs_for_pages import journal, lasting
 
 pytestmark = pytest.mark.slow
 

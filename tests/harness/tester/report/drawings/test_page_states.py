@@ -10,15 +10,15 @@ import pytest
 
 from labrpc.analysis.recording.compared_hosts import ComparedHost, Observations
 from tester.clusters.run import Options, Run
+from tester.commands.play.saved_test import step
+from tester.commands.play.session import Session, new_cluster
+from tester.commands.play.view import view_of
 from tester.engine.attempt import attempt
 from tester.engine.graded import graded_test
-from tester.report.failures.evidence import Evidence
-from tester.report.failures.report import Report
-from tester.report.failures.report_page import report_page
-from tester.report.failures.second_run import second_run
-from tester.tools.play.saved_test import step
-from tester.tools.play.session import Session, new_cluster
-from tester.tools.play.view import view_of
+from tester.report.compose.evidence import Evidence
+from tester.report.compose.report import Report
+from tester.report.compose.report_page import report_page
+from tester.report.compose.second_run import second_run
 from tests.harness.pages import data_of
 from tests.harness.solutions import plant_mutant
 
@@ -81,7 +81,7 @@ def test_a_leader_that_does_not_step_down_is_never_shown_as_a_follower_again(raf
 
 
 def test_a_long_play_shows_the_real_states_from_a_bounded_number_of_samples(rafts, tmp_path, monkeypatch):
-    monkeypatch.setattr("tester.tools.play.session.SHOWN_EVENTS", 40)
+    monkeypatch.setattr("tester.commands.play.session.SHOWN_EVENTS", 40)
     solution = plant_mutant("handler-replaces-the-tail", tmp_path)
     # Without names for the roles, only the election at the start tells what their numbers mean.
     source = solution / "raft" / "raft.py"

@@ -8,24 +8,24 @@ from dataclasses import replace
 import pytest
 
 from labrpc.base.verdict import ASSERTION
-from tester.judge.trace.journal_reader import read
 from tester.report.causes.chain import ChainLine, Link
 from tester.report.causes.find_causes import Causes
-from tester.report.failures.folder import kept
-from tester.report.failures.remarks import Remark
-from tester.report.failures.report_page import report_page
+from tester.report.compose.remarks import Remark
+from tester.report.compose.report_page import report_page
+from tester.report.drawings.diagram_layout import Layout
+from tester.report.drawings.html_page import page_html
+from tester.report.drawings.page_cause import PageCause
+from tester.report.drawings.page_story import MOST_COLUMNS
+from tester.report.saved.folder import kept
 from tester.report.story.events import Kind, Lane, Shape, Story, StoryEvent
-from tester.report.timeline.diagram_layout import Layout
-from tester.report.timeline.html_page import page_html
-from tester.report.timeline.page_cause import PageCause
-from tester.report.timeline.page_story import MOST_COLUMNS
+from tester.trace.journal_reader import read
 from tests.harness.audit.failures import CATCHES, failure_of
 from tests.harness.journals import MS
 from tests.harness.own_pytest import run_tester
 from tests.harness.pages import HOSTILE, IN_LIGHT_AND_DARK, LAPTOP, ChartText, assert_loads_nothing, overlaps, settle
 from tests.harness.released.releases import WITH_SAMPLES, unpack
 from tests.harness.solutions import plant_mutant
-from tests.harness.tester.report.timeline.runs_for_pages import journal
+from tests.harness.tester.report.drawings.runs_for_pages import journal
 
 pytestmark = pytest.mark.slow
 

@@ -18,10 +18,10 @@ from hypothesis import strategies as st
 
 from labrpc.base.verdict import ASSERTION
 from labrpc.wire.journal import Annotated, AnnotationEnded, Booted, Journal
-from tester.judge.trace.journal_reader import read
-from tester.report.timeline.perfetto import _microseconds, trace_events, trace_lines
+from tester.report.drawings.perfetto import _microseconds, trace_events, trace_lines
+from tester.trace.journal_reader import read
 from tests.harness.journals import journal_of
-from tests.harness.tester.report.failures.exported_runs import RUNS, SMALL
+from tests.harness.tester.commands.saved_runs.exported_runs import RUNS, SMALL
 
 # ------------------------------------------------------------------ the rules of the Trace Event Format
 

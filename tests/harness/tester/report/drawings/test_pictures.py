@@ -6,11 +6,11 @@ import pytest
 from rich.text import Text
 
 from tester.engine.graded import graded_test
-from tester.report.failures.folder import keep
-from tester.report.failures.report import Report
-from tester.report.failures.short_report import short_report
-from tester.report.timeline.pictures.choice import picture_of
-from tester.report.timeline.pictures.picture import Picture
+from tester.report.compose.report import Report
+from tester.report.compose.short_report import short_report
+from tester.report.drawings.pictures.choice import picture_of
+from tester.report.drawings.pictures.picture import Picture
+from tester.report.saved.folder import keep
 from tests.harness.audit.failures import CATCHES, failed_run, failure_of, sample
 from tests.harness.pages import settle
 from tests.harness.solutions import plant_mutant

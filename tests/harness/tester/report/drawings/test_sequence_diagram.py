@@ -10,9 +10,9 @@ import pytest
 from rich.cells import cell_len
 
 from tester.base import terminal_encoding
+from tester.report.drawings.diagram_layout import Layout
+from tester.report.drawings.sequence_diagram import diagram_lines, listing_lines
 from tester.report.story.events import ARROWS, Kind, Lane, Shape, Story, StoryEvent
-from tester.report.timeline.diagram_layout import Layout
-from tester.report.timeline.sequence_diagram import diagram_lines, listing_lines
 from tests.harness.journals import MS
 from tests.harness.verdicts import golden
 

@@ -5,10 +5,10 @@ from __future__ import annotations
 import pytest
 from rich.text import Span, Text
 
-from tester.judge.trace.journal_reader import read
-from tester.judge.trace.message_text import words
 from tester.report.causes.chain import ChainLine, Link
-from tester.report.timeline.short_names import ShortNames
+from tester.report.drawings.short_names import ShortNames
+from tester.trace.journal_reader import read
+from tester.trace.message_text import words
 from tests.harness.tester.report.clues.test_claims import Story
 
 

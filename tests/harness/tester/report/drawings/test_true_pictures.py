@@ -16,12 +16,12 @@ from tester.judge.elections import ONE_LEADER
 from tester.judge.following import KEEPS_ACKNOWLEDGED
 from tester.judge.linearizability import LINEARIZABLE
 from tester.judge.progress import LEADER_IN_TIME
-from tester.judge.trace.journal_reader import read
-from tester.judge.trace.run_elements import Call
 from tester.report.causes.named_events import answerers
-from tester.report.timeline.pictures.choice import picture_of
-from tester.report.timeline.pictures.log_rows import LACKING, observed_rows, rows_by_messages
-from tester.report.timeline.pictures.picture import Scene
+from tester.report.drawings.pictures.choice import picture_of
+from tester.report.drawings.pictures.log_rows import LACKING, observed_rows, rows_by_messages
+from tester.report.drawings.pictures.picture import Scene
+from tester.trace.journal_reader import read
+from tester.trace.run_elements import Call
 from tests.harness.tester.report.clues.test_claims import APPEND, Story, append
 
 

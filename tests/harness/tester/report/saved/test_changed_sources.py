@@ -7,7 +7,7 @@ import shutil
 
 import pytest
 
-from tester.report.failures.find_run import find_run
+from tester.report.saved.find_run import find_run
 from tests.harness.conftest import ROOT
 from tests.harness.own_pytest import run_in_process, run_tester
 from tests.harness.solutions import plant_mutant

@@ -14,8 +14,8 @@ from typer.testing import CliRunner, Result
 from labrpc.errors import UsageError
 from labrpc.wire.journal import Booted, Journal, Saved
 from tester.cli import app
-from tester.report.failures.find_run import KeptRun, find_run, hosts_named, load
-from tester.report.failures.folder import FOLDER, Failure
+from tester.report.saved.find_run import KeptRun, find_run, hosts_named, load
+from tester.report.saved.folder import FOLDER, Failure
 from tests.harness.journals import journal_of, written
 from tests.harness.verdicts import golden_error
 

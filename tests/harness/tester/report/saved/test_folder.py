@@ -14,9 +14,9 @@ from labrpc.wire.journal import Journal
 from tester.cli import app
 from tester.clusters.run import Run
 from tester.clusters.service_cluster import KVCluster
-from tester.report.failures import folder as failures
-from tester.report.failures.evidence import Evidence
-from tester.report.failures.folder import Kept
+from tester.report.compose.evidence import Evidence
+from tester.report.saved import folder as failures
+from tester.report.saved.folder import Kept
 from tests.harness.histories import load_history
 from tests.harness.own_pytest import run_in_process
 from tests.harness.solutions import changed_reference

@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from tester.report.failures.folder import CAUSE, FOLDER, RECORDING
+from tester.report.saved.folder import CAUSE, FOLDER, RECORDING
 from tests.harness.conftest import ROOT
 from tests.harness.own_pytest import run_in_process, run_tester
 

@@ -11,11 +11,11 @@ from labrpc.analysis.recording import raft_samples
 from labrpc.analysis.recording.recording import NOT_LEADER, Recording, Variable
 from tester.clusters.raft_cluster import RaftCluster
 from tester.clusters.run import Options, Plan, Run, Stretch
-from tester.instructor import correct_designs
-from tester.judge.trace.journal_reader import read
-from tester.judge.trace.raft_run import RaftRun
+from tester.instructor.samples import correct_designs
 from tester.report.state.reader import read_states
 from tester.report.state.server_states import ServerStates, add_recording
+from tester.trace.journal_reader import read
+from tester.trace.raft_run import RaftRun
 from tests.harness.conftest import ROOT
 from tests.harness.solutions import plant
 

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from labrpc.wire.codec import Record, encode
 from labrpc.wire.journal import Applied, Controlled, Dropped, Faulted, Returned
-from tester.judge.trace.journal_reader import read
 from tester.report.case import Case
 from tester.report.story.selection import story_of
+from tester.trace.journal_reader import read
 from tests.harness.journals import sent
 from tests.harness.tester.report.clues import test_claims
 from tests.harness.tester.report.clues.test_claims import APPEND, VOTE, append, vote

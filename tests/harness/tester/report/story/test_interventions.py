@@ -10,8 +10,8 @@ from labrpc.wire.journal import Booted, Delivered, Stopped
 from tester.judge.commitment import ON_A_MAJORITY
 from tester.judge.elections import ONE_VOTE
 from tester.judge.linearizability import LINEARIZABLE
-from tester.judge.trace.journal_reader import read
-from tester.report.timeline.pictures.choice import picture_of
+from tester.report.drawings.pictures.choice import picture_of
+from tester.trace.journal_reader import read
 from tests.harness.tester.report.clues.test_claims import APPEND, append
 from tests.harness.tester.report.story.made_up_runs import MadeUpRun, told
 

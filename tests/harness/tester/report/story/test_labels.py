@@ -5,10 +5,10 @@ from __future__ import annotations
 import pytest
 
 from labrpc.wire.codec import Record
-from tester.judge.trace.message_text import returned_text
-from tester.judge.trace.raft_exchanges import INSTALL
-from tester.judge.trace.run_elements import Message
 from tester.report.story.labels import Detail, label
+from tester.trace.message_text import returned_text
+from tester.trace.raft_exchanges import INSTALL
+from tester.trace.run_elements import Message
 from tests.harness.tester.report.clues.test_claims import APPEND, VOTE, append, vote
 from tests.harness.tester.report.clues.test_relevance import snapshot
 

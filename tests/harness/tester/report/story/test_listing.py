@@ -32,10 +32,10 @@ from tester.clusters.kv_traffic import run_traffic
 from tester.clusters.raft_cluster import RaftCluster
 from tester.clusters.run import Run
 from tester.clusters.service_cluster import ReplicatedKVCluster
-from tester.judge.trace.journal_reader import read
+from tester.report.drawings.sequence_diagram import listing_lines
 from tester.report.story.events import Kind, Shape
 from tester.report.story.listing import LAST_EVENTS, listing_of
-from tester.report.timeline.sequence_diagram import listing_lines
+from tester.trace.journal_reader import read
 from tests.harness.journals import MS
 from tests.harness.tester.report.story.made_up_runs import told
 from tests.harness.verdicts import golden

@@ -9,15 +9,15 @@ from labrpc.base.verdict import ASSERTION
 from labrpc.wire.journal import Delivered, Saved, Saving, Stopped
 from tester.judge.progress import SAME_TERM
 from tester.judge.saved_first import VOTE_SAVED
-from tester.judge.trace.journal_reader import read
 from tester.report.case import Case
 from tester.report.causes.find_causes import Causes
+from tester.report.drawings.diagram_layout import Layout
 from tester.report.state.server_states import add_recording
 from tester.report.story.events import Kind, Lane, Shape, Story
 from tester.report.story.listing import listing_of
 from tester.report.story.old_stories import without_guesses
 from tester.report.story.selection import story_of
-from tester.report.timeline.diagram_layout import Layout
+from tester.trace.journal_reader import read
 from tests.harness.journals import MS
 from tests.harness.tester.report.clues.test_claims import APPEND, VOTE, append, vote
 from tests.harness.tester.report.story.made_up_runs import MadeUpRun, told

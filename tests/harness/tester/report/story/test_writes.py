@@ -10,12 +10,12 @@ import pytest
 from labrpc.analysis.recording.fields import Fields
 from labrpc.analysis.recording.plain_values import PlainValues
 from labrpc.analysis.recording.recording import Change, ListEdit, Log, Origin, Recording, ServerState, Variable
-from tester.judge.trace.run_elements import RunTrace
 from tester.report.causes.chain import Write
 from tester.report.causes.log_writes import log_text
 from tester.report.causes.shown_calls import Call, Row
 from tester.report.causes.writes import writes_of
 from tester.report.state.server_states import ServerStates
+from tester.trace.run_elements import RunTrace
 
 SITE = "raft/raft.py:7"
 

@@ -12,10 +12,10 @@ from labrpc.wire.journal import Booted
 from tester.clusters.shard_cluster import described
 from tester.judge.linearizability import LINEARIZABLE
 from tester.report.case import Case
+from tester.report.drawings.diagram_layout import Layout
 from tester.report.story.events import Kind, Story
 from tester.report.story.selection import story_of
 from tester.report.subjects.configuration import configurations_in
-from tester.report.timeline.diagram_layout import Layout
 from tests.harness.audit.failures import CATCHES, failure_of
 from tests.harness.solutions import plant_mutant
 from tests.harness.tester.report.story.made_up_runs import MadeUpRun

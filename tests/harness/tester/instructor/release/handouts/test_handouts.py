@@ -12,9 +12,9 @@ from types import ModuleType
 import pytest
 
 from tester.course.update.changes import Release
-from tester.instructor.printing import command
-from tester.instructor.printing.pages import Pages, light
-from tester.instructor.printing.pdf_files import Printout, pdf_files, weasy_printer
+from tester.instructor.release.handouts import command
+from tester.instructor.release.handouts.pages import Pages, light
+from tester.instructor.release.handouts.pdf_files import Printout, pdf_files, weasy_printer
 from tester.instructor.release.release_rules import load_manifest
 from tests.harness.conftest import ROOT
 from tests.harness.docs.test_site import Links

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from tester.instructor.printing.menu import GUIDE, students_menu
+from tester.instructor.release.handouts.menu import GUIDE, students_menu
 from tester.instructor.release.release_rules import load_manifest
 from tester.parts import LAB_PARTS, is_among
 from tests.harness.conftest import ROOT

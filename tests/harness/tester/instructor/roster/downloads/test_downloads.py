@@ -18,11 +18,11 @@ from labrpc.errors import UsageError
 from tester.course.submission import folders_and_archives
 from tester.course.submission.submission import Refusal, Submission
 from tester.course.submission.submission_names import alike
-from tester.instructor.intake.download_names import owners_in
-from tester.instructor.intake.read_download import doubtful, passed_over, take_all
-from tester.instructor.lists.archives import packed
 from tester.instructor.platforms.gradescope import submitters_in
 from tester.instructor.platforms.owner import Owner
+from tester.instructor.roster.downloads.download_names import owners_in
+from tester.instructor.roster.downloads.read_download import doubtful, passed_over, take_all
+from tester.instructor.spreadsheets.archives import packed
 from tests.harness.skips import NotApplicable
 from tests.harness.tester.instructor.recorded import of_students
 from tests.harness.verdicts import golden, golden_error

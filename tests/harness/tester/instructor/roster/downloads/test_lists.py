@@ -13,12 +13,12 @@ import pytest
 from labrpc.errors import UsageError
 from tester.course.submission.submission import Submission
 from tester.course.submission.submission_names import safe_name
-from tester.instructor.intake.download_names import owners_in
-from tester.instructor.intake.one_for_each_student import Taken, one_for_each_student
-from tester.instructor.intake.students_in_list import read_names
 from tester.instructor.platforms.owner import Owner
-from tester.instructor.term import lateness
-from tester.instructor.term.facts import Facts
+from tester.instructor.roster import lateness
+from tester.instructor.roster.downloads.download_names import owners_in
+from tester.instructor.roster.downloads.one_for_each_student import Taken, one_for_each_student
+from tester.instructor.roster.downloads.students_in_list import read_names
+from tester.instructor.roster.facts import Facts
 from tests.harness.courses import rules_from
 from tests.harness.tester.instructor.recorded import by_file, recorded
 from tests.harness.verdicts import golden, golden_error
