@@ -28,8 +28,6 @@ from tester.porcupine import CheckResult, Model, Operation, check_operations, ch
 from tests.harness.tester.porcupine.compare_methods import bare
 from tests.harness.tester.porcupine.generated_histories import MODELS, corrupt, simulate
 
-__all__ = ["CASES", "Case"]
-
 REPETITIONS = 3
 TIMEOUT_S = 60.0
 

@@ -17,8 +17,6 @@ import grpc.aio
 from kvraft.rpc import Err
 from kvraft.service import Unavailable
 
-__all__ = ["EtcdConnection"]
-
 _VARINT, _LENGTH = 0, 2
 _TARGET_VERSION = b"\x10\x00"  # Compare.target = VERSION
 

@@ -20,8 +20,6 @@ from tester.clusters.own_cluster import OwnCluster
 from tester.clusters.run import Plan, Run
 from tester.clusters.storm import Storm
 
-__all__ = ["RACES", "RUNS", "count_hits", "loses_an_update", "new_cluster"]
-
 LATENCY = 0.0105
 """The mean time of a message in seconds. It is that of seedloop, where it cannot be changed."""
 

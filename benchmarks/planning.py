@@ -11,9 +11,10 @@ import sys
 from pathlib import Path
 from tempfile import TemporaryDirectory
 
-from tester.course.grading.jobs_and_outcomes import Job, Status
+from tester.course.grading.jobs_and_outcomes import Job
 from tester.course.grading.worker import answer_of
 from tester.course.settings.grading_options import graded_here
+from tester.engine.status import Status
 from tester.instructor.samples.mutants import checkout
 from tester.instructor.samples.planted_changes import ChangedSolution, Replacement
 from tester.parts import PARTS, packages_of

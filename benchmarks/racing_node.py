@@ -7,8 +7,6 @@ from collections.abc import Sequence
 
 from labrpc import ClientEnd, rpc
 
-__all__ = ["Node"]
-
 
 class Node:
     """Node 0 is the primary, and node 1 its backup. The other nodes are clients."""

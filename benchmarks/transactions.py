@@ -21,8 +21,6 @@ from tester.porcupine import CheckResult, check_operations_verbose, transaction_
 from tests.harness.tester.porcupine.brute_force import is_linearizable
 from tests.harness.tester.porcupine.transaction_histories import FAULTS, long_history, small_history
 
-__all__ = ["main"]
-
 LIMIT_S = 10
 CLIENTS, KEYS = (3, 10, 30, 100, 300), (3, 10, 30, 100, 300)
 

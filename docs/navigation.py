@@ -9,8 +9,6 @@ from typing import NamedTuple
 
 from tester.instructor.release.handouts.menu import GUIDE, students_menu
 
-__all__ = ["SECTIONS", "Branch", "branches", "with_toctree"]
-
 SECTIONS = {
     GUIDE: "For students",
     "teaching/index": "For instructors",

@@ -2,8 +2,12 @@
 
 from __future__ import annotations
 
+import functools
 import importlib
+import inspect
+import re
 from pathlib import Path
+from types import ModuleType
 
 from labrpc.base.verdict import Rule
 from tester.engine.graded import all_tests
@@ -119,6 +123,12 @@ def _table(rules: list[Rule]) -> list[str]:
     return [head, "|---" * len(columns) + "|", *rows]
 
 
+@functools.cache
+def _assigned_in(module: ModuleType) -> set[str]:
+    """Returns the names that `module` assigns itself, unlike those that it imports."""
+    return set(re.findall(r"^(\w+) = ", inspect.getsource(module), re.MULTILINE))
+
+
 def page() -> str:
     """Returns the page's Markdown."""
     lines = [_HEAD]
@@ -130,7 +140,7 @@ def page() -> str:
         first = len(listed)
         for module in map(importlib.import_module, modules):
             for name, rule in vars(module).items():
-                is_declared_here = isinstance(rule, Rule) and name in module.__all__
+                is_declared_here = isinstance(rule, Rule) and name in _assigned_in(module)
                 if is_declared_here and rule not in listed and rule.name not in NOT_ABOUT_THE_CODE:
                     listed.append(rule)
         lines += [*_table(listed[first:]), ""]

@@ -45,8 +45,6 @@ from tester.report.drawings.sequence_diagram import listing_lines
 from tester.report.story.listing import listing_of
 from tests.tools.terminal_svg import svg
 
-__all__ = ["DOCS", "WIDTH", "Story", "load_stories", "made_files", "plant", "test_of"]
-
 DOCS = Path(__file__).parent
 ROOT = DOCS.parent
 PROGRAMS = DOCS / "handouts" / "programs"

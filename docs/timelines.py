@@ -30,8 +30,6 @@ from tester.report.compose.report import Report
 from tester.report.saved.folder import write_run
 from tests.tools.gallery.entries import load_entries
 
-__all__ = ["GALLERY", "names", "write"]
-
 DOCS = Path(__file__).parent
 ROOT = DOCS.parent
 GALLERY = DOCS / "gallery"

@@ -9,7 +9,8 @@ Server code imports only these names from here:
 """
 
 from labrpc.errors import HarnessError, InvariantViolation, NoEffect, UsageError
-from labrpc.hosts.server_api import Annotation, AsyncClientEnd, ClientEnd, annotate, rpc
+from labrpc.hosts.client_end import AsyncClientEnd, ClientEnd
+from labrpc.hosts.server_api import Annotation, annotate, rpc
 from labrpc.machine.coroutines import host_loop
 from labrpc.sharding import SHARDS, Configuration, shard_of
 from labrpc.storage.disk_persister import DiskPersister

@@ -11,8 +11,6 @@ from typing import Any
 
 from labrpc.errors import UsageError
 
-__all__ = ["SHARDS", "Configuration", "shard_of"]
-
 SHARDS = 12
 """The number of shards."""
 

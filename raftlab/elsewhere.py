@@ -29,8 +29,6 @@ from raftlab.skip_handed_in import SkipHandedIn
 from raftlab.used_fixtures import UsedFixtures, files_of_tests, has_other_tests
 from raftlab.variables import watch_variables
 
-__all__ = ["OPTIONS", "PART", "pytest_addhooks", "pytest_load_initial_conftests"]
-
 OPTIONS = frozenset(
     {
         "--allow-unsandboxed",

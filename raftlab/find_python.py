@@ -16,8 +16,6 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 from pathlib import Path
 
-__all__ = ["OLDEST", "Python", "SetUpError", "examine", "find_python", "find_version", "output_of"]
-
 OLDEST = (3, 11)
 
 _NAME = re.compile(r"python(?:3(?:\.(\d+))?)?(?:\.exe)?", re.IGNORECASE)

@@ -15,20 +15,6 @@ from collections.abc import Iterable, Iterator
 from pathlib import Path
 from typing import Any
 
-__all__ = [
-    "ARCHIVES",
-    "COURSE_FILE",
-    "DATABASE",
-    "REPLAYED",
-    "RESULTS",
-    "SUBMISSIONS",
-    "as_toml",
-    "is_handed_in",
-    "note_sources",
-    "places_around",
-    "places_named_in",
-]
-
 ARCHIVES = (".zip", ".tar", ".tar.gz", ".tgz", ".tar.xz", ".txz", ".tar.bz2", ".tbz2", ".tbz")
 
 COURSE_FILE = "course.toml"

@@ -8,8 +8,6 @@ from __future__ import annotations
 
 from pathlib import Path
 
-__all__ = ["SOLUTIONS", "leftovers_in"]
-
 SOLUTIONS = ("kvraft", "mapreduce", "raft", "shardkv", "txnkv")
 """The packages that only the whole of raftlab has."""
 

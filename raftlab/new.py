@@ -17,8 +17,6 @@ from raftlab.find_python import SetUpError
 from raftlab.install import add_python_option, exit_at_errors
 from raftlab.labs import INSTALLED, WHEELS, is_lab, newest_wheel
 
-__all__ = ["BESIDE_A_LAB", "main"]
-
 BESIDE_A_LAB = (ENVIRONMENT, ".git", ".DS_Store", ".raftlab")
 """The names that may exist in a folder before a lab is written into it."""
 

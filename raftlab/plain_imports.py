@@ -15,8 +15,6 @@ from collections.abc import Sequence
 from importlib.machinery import ModuleSpec, PathFinder
 from types import ModuleType
 
-__all__ = ["import_lab_plainly", "pytest_addhooks"]
-
 _PREFIXES = ("labrpc.", "tester.")
 """Only submodules bypass pytest's import hook.
 

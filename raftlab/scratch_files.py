@@ -10,8 +10,6 @@ import os
 import sys
 from pathlib import Path
 
-__all__ = ["clashing_files", "prefer_standard_library", "python_path"]
-
 
 def clashing_files(folder: Path) -> list[Path]:
     """Returns the modules and packages directly in `folder` that have the name of a module of the standard library."""

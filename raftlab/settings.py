@@ -4,8 +4,6 @@ from __future__ import annotations
 
 import pytest
 
-__all__ = ["HAS_OWN_SERVERS_ONLY", "add_settings"]
-
 HAS_OWN_SERVERS_ONLY = pytest.StashKey[bool]()
 """A key in pytest's `config.stash`: whether only the project's own servers are tested, and no lab solution."""
 

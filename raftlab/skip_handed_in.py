@@ -10,8 +10,6 @@ import pytest
 
 from raftlab.handed_in import is_handed_in, places_around, places_named_in
 
-__all__ = ["SkipHandedIn"]
-
 
 class SkipHandedIn:
     def __init__(self) -> None:

@@ -18,8 +18,6 @@ from pathlib import Path
 
 import pytest
 
-__all__ = ["FIXTURES", "UsedFixtures", "files_of_tests", "has_other_tests"]
-
 FIXTURES = frozenset(
     {
         "kv_cluster",

@@ -10,8 +10,6 @@ import functools
 import os
 from typing import Any
 
-__all__ = ["for_child", "set_by_tests", "watch_variables"]
-
 _INHERITED = "RAFTLAB_SET_VARIABLES"
 """An environment variable that tells a child process which variables its parent has set outside of tests.
 

@@ -22,8 +22,6 @@ from kvraft.rpc import Err
 from kvraft.service.client import AsyncClient, Refused, Unavailable
 from labrpc.base.histogram import Histogram, merged
 
-__all__ = ["LoadClients"]
-
 SETUP_SECONDS = 15.0
 """The timeout for creating one key before the load begins."""
 

@@ -10,8 +10,6 @@ from kvraft.load.result import Kind
 from labrpc.base.histogram import Histogram
 from labrpc.wire import socket_messages
 
-__all__ = ["Ended", "Failed", "Go", "Order", "Ready", "SecondPart", "Stop", "decode_frame", "encode_frame"]
-
 
 class Order(msgspec.Struct, tag=True):
     """The first message to a worker: the load to run. `options` are passed to `connect`, with paths as strings."""

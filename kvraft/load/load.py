@@ -9,8 +9,6 @@ from typing import Any
 from kvraft.service.node.settings import check_reads
 from labrpc.errors import UsageError
 
-__all__ = ["Load"]
-
 
 @dataclass(frozen=True, kw_only=True)
 class Load:

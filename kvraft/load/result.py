@@ -10,8 +10,6 @@ from kvraft.load.load import Load
 from labrpc.base.histogram import Histogram, merged, summary
 from labrpc.errors import UsageError
 
-__all__ = ["ANSWERS", "Kind", "Recorded", "Result", "Second"]
-
 FORMAT = "kvraft load"
 VERSION = 1
 

@@ -22,8 +22,6 @@ from labrpc.base.histogram import merged
 from labrpc.errors import HarnessError, UsageError
 from labrpc.wire import socket_messages
 
-__all__ = ["LoadFailed", "run"]
-
 CONNECT = "kvraft.service.client:AsyncClient"
 """The default class for connections, as "module:name"."""
 

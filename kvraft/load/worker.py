@@ -22,8 +22,6 @@ from kvraft.service.process.event_loop import run
 from labrpc.errors import UsageError
 from labrpc.wire import socket_messages
 
-__all__ = ["main"]
-
 FILES = ("authority", "certificate", "key")
 """The options of `AsyncClient` that are paths."""
 

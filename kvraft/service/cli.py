@@ -15,8 +15,6 @@ from kvraft.service.grpc_environment import grpc_environment
 from labrpc.base.command_help import PlainFlagsGroup
 from labrpc.base.lab_version import version_line
 
-__all__ = ["main", "make_app"]
-
 _NODE_COMMANDS = ("serve", "cluster", "get", "put", "watch", "status", "transfer")
 _ADMIN_COMMANDS = ("member", "backup", "restore")
 

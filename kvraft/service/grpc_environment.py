@@ -5,8 +5,6 @@ from __future__ import annotations
 import importlib
 import os
 
-__all__ = ["grpc_environment", "import_grpc_quietly"]
-
 _DEFAULTS = {
     "GRPC_VERBOSITY": "NONE",
     # A thread that waits for events then polls for them itself, without gRPC's own threads. That adds 20 % throughput.

@@ -15,8 +15,6 @@ import sys
 import time
 from typing import Any
 
-__all__ = ["die_with_parent", "start_python"]
-
 _PR_SET_PDEATHSIG, _SIGKILL = 1, 9
 _POLL_INTERVAL_S = 0.5
 _GRACE_S = 2.0

@@ -8,25 +8,6 @@ from __future__ import annotations
 
 from labrpc.base.verdict import Rule
 
-__all__ = [
-    "CALLS_RETURN",
-    "ENDS_AFTER_KILL",
-    "FIGURE_2",
-    "HANDLERS_RETURN",
-    "IS_IMPLEMENTED",
-    "LOST_VALUE",
-    "NOT_PAUSED",
-    "NO_DEADLOCK",
-    "NO_MISUSE",
-    "NO_SPIN",
-    "PROCESS_WORKS",
-    "RUN_BUDGET",
-    "RUN_LIMIT",
-    "STARTS",
-    "THREADS_SURVIVE",
-    "WARNINGS",
-]
-
 LOST_VALUE = "lost-value"
 """The kind of diagnosis for a value that a message does not carry; see `labrpc.wire.lost_values`."""
 

@@ -10,8 +10,6 @@ from typing import Any
 
 from typer.core import TyperGroup
 
-__all__ = ["PlainFlagsGroup", "hide_values_of_flags"]
-
 
 class PlainFlagsGroup(TyperGroup):
     """A group of commands whose help shows flags without a value.

@@ -11,8 +11,6 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator
 from typing import NamedTuple
 
-__all__ = ["Decision", "Ledger"]
-
 
 class Decision(NamedTuple):
     """One random decision: the `number`th of `stream`. `at` is its time in ns, and `detail` may describe it."""

@@ -5,8 +5,6 @@ from __future__ import annotations
 import sys
 import traceback
 
-__all__ = ["is_attached", "is_evaluating"]
-
 _MODULES = ("pydevd", "_pydevd_")
 
 

@@ -9,8 +9,6 @@ import os
 from collections.abc import Iterator
 from pathlib import Path
 
-__all__ = ["MOST_FOLDERS", "files_below", "walk"]
-
 MOST_FOLDERS = 64
 """How deeply the folders of a submission may be nested."""
 

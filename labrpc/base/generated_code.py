@@ -13,8 +13,6 @@ import marshal
 from collections.abc import Iterator, Mapping
 from types import CodeType
 
-__all__ = ["Source", "collected", "compiled", "provide"]
-
 Source = tuple[str, str, str]
 """The arguments of `compile`: text, file name and mode."""
 

@@ -6,8 +6,6 @@ import math
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field
 
-__all__ = ["RELATIVE_ERROR", "Histogram", "merged", "summary"]
-
 _BUCKETS_AN_OCTAVE = 128
 
 RELATIVE_ERROR = 1 / (2 * _BUCKETS_AN_OCTAVE)

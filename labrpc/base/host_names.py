@@ -13,8 +13,6 @@ import re
 
 from labrpc.errors import UsageError
 
-__all__ = ["CLERKS", "check_server_name", "group_of", "host_named", "host_order", "host_title", "is_clerk"]
-
 CLERKS = {"c": "clerk", "k": "controller", "w": "worker"}
 """Maps the first letter of a clerk's name to the word that reports use for it."""
 

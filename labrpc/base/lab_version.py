@@ -6,8 +6,6 @@ import functools
 import platform
 from pathlib import Path
 
-__all__ = ["lab_version", "version_line"]
-
 
 @functools.cache
 def lab_version() -> str:

@@ -7,8 +7,6 @@ from typing import Any
 
 from prometheus_client.core import GaugeMetricFamily
 
-__all__ = ["SECONDS", "SIZES", "gauge"]
-
 SECONDS = (0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1.0, 2.5, 5.0, 10.0)
 """Upper bounds of the buckets for times, from half a millisecond to a client's usual timeout."""
 

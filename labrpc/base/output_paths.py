@@ -14,18 +14,6 @@ from pathlib import Path
 
 from labrpc.errors import UsageError
 
-__all__ = [
-    "DASH_HELP",
-    "STDOUT",
-    "as_file",
-    "check_no_terminal",
-    "check_one_stdout",
-    "check_writable",
-    "name_of",
-    "output_path",
-    "write_output",
-]
-
 STDOUT = Path("-")
 """Stands for standard output. A file of that name has an absolute path; see `as_file`."""
 

@@ -9,8 +9,6 @@ from typing import NamedTuple
 
 from labrpc.base.folder_walk import files_below
 
-__all__ = ["Project", "import_name", "is_generated", "is_installed", "is_within", "modules_in"]
-
 
 class Project(NamedTuple):
     """The modules of a project that hosts load.

@@ -9,8 +9,6 @@ from collections.abc import Callable
 from types import FunctionType
 from typing import TypeVar
 
-__all__ = ["known_as"]
-
 Named = TypeVar("Named", bound=Callable[..., object])
 
 

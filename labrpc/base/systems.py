@@ -6,8 +6,6 @@ import os
 
 from labrpc.errors import UsageError
 
-__all__ = ["CAN_FORK", "demand_fork"]
-
 CAN_FORK = hasattr(os, "fork")
 """False on Windows."""
 

@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-__all__ = ["CALL", "called_method", "is_of_the_lab", "shown_name", "thread_title"]
-
 CALL = "test calls "
 """The name prefix of the threads in which a test calls a server. The method's name follows it.
 

@@ -8,6 +8,4 @@ Preventing this has a price: a run that is never closed stays in memory.
 
 from __future__ import annotations
 
-__all__ = ["UNFINISHED"]
-
 UNFINISHED: set[object] = set()

@@ -12,21 +12,6 @@ import tokenize
 from collections.abc import Iterator
 from typing import NamedTuple
 
-__all__ = [
-    "CLAIMS",
-    "CLEARS",
-    "CONSTRUCTORS",
-    "INITIALIZES",
-    "IN_PLACE",
-    "MARKED",
-    "OF_THE_LAB",
-    "SETS",
-    "Site",
-    "flag_stores",
-    "marked_lines",
-    "text_of",
-]
-
 MARKED, SETS, CLEARS, CLAIMS, INITIALIZES, IN_PLACE, OF_THE_LAB = (1 << bit for bit in range(7))
 CONSTRUCTORS = frozenset({"__init__", "__post_init__"})
 

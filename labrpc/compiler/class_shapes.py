@@ -21,8 +21,6 @@ from labrpc.base import generated_code
 from labrpc.machine.dataclasses import shared_module
 from labrpc.wire.codec import reader_code
 
-__all__ = ["Shape", "code_for", "shapes_in"]
-
 _MOST_CLASSES, _MOST_FIELDS, _LONGEST_NAME = 256, 32, 64
 """Limits on the work that a submission can cause in the supervisor."""
 

@@ -17,8 +17,6 @@ import itertools
 from collections.abc import Container, Iterable
 from typing import NamedTuple
 
-__all__ = ["Coverage", "Lines", "Probes", "add_probes"]
-
 Probes = tuple[int, list[tuple[int, int, str, int]]]
 """The number of probes in a file, and (first line, last line, function, probe) for each statement, in order."""
 

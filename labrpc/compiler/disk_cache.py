@@ -15,8 +15,6 @@ import sys
 from collections.abc import Callable
 from pathlib import Path
 
-__all__ = ["cache_folder", "cached"]
-
 _FILES = 4096
 _LARGEST = 1 << 18
 """The size in bytes of the largest result that is cached."""

@@ -28,8 +28,6 @@ from labrpc.compiler.output_only import OutputOnly, output_only_in
 from labrpc.compiler.shared_variables import shared_uses
 from labrpc.compiler.statement_effects import effects_in
 
-__all__ = ["call_node", "instrument", "makes_output", "order_sets", "order_targets"]
-
 _NO_STEP = (
     ast.FunctionDef,
     ast.AsyncFunctionDef,

@@ -11,8 +11,6 @@ from __future__ import annotations
 import ast
 from collections.abc import Iterable, Iterator
 
-__all__ = ["DEFINITIONS", "assigned_by", "blocks_of", "header_of", "reaching_assignments", "statements_in"]
-
 DEFINITIONS = ast.FunctionDef, ast.AsyncFunctionDef, ast.ClassDef
 _JUMPS = ast.Return, ast.Raise, ast.Break, ast.Continue
 

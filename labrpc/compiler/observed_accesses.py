@@ -38,8 +38,6 @@ from labrpc.compiler.access_sites import (
 from labrpc.compiler.instrument import call_node
 from labrpc.compiler.shared_variables import possibly_shared_uses
 
-__all__ = ["UNOBSERVED", "observe_accesses"]
-
 UNOBSERVED: dict[str, Callable[..., Any]] = {
     **dict.fromkeys(("__reads__", "__writes__", "__callee__"), lambda value, name, site: value),
     **dict.fromkeys(("__reads_name__", "__writes_name__"), lambda value, holder, name, site: value),

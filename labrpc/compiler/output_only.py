@@ -32,8 +32,6 @@ from labrpc.compiler.statement_effects import (
 )
 from labrpc.compiler.variable_names import LIBRARY, SELF, is_local, last_name
 
-__all__ = ["OutputOnly", "output_only_in"]
-
 _Values = dict[str, set[tuple[str, ...]]]
 """Maps each variable to all values that it is ever assigned; see `FileEffects.values`."""
 

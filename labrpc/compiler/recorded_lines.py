@@ -21,8 +21,6 @@ from collections.abc import Iterator
 from labrpc.compiler.instrument import call_node, makes_output
 from labrpc.compiler.local_flow import blocks_of, header_of
 
-__all__ = ["CHANGING_METHODS", "ENTER", "LEAVE", "key_of", "record_lines", "site_of"]
-
 ENTER, LEAVE = "(", ")"
 """The arguments of `__ran__` at the start and the end of a function. Asynchronous generators report neither."""
 

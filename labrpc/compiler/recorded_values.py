@@ -22,8 +22,6 @@ from collections.abc import Iterable, Iterator
 from labrpc.compiler.instrument import call_node, makes_output
 from labrpc.compiler.recorded_lines import ENTER, key_of
 
-__all__ = ["DECISION", "RESULT", "condition_of", "label_of", "operands_of", "record_values"]
-
 DECISION, RESULT = "<decision>", "<result>"
 """Labels for `__saw__`: a branch or loop iteration begins; a value is returned."""
 

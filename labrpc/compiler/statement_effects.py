@@ -20,8 +20,6 @@ from labrpc.compiler.local_flow import (
 )
 from labrpc.compiler.variable_names import LIBRARY, SELF, Scope, last_name
 
-__all__ = ["ACTS", "CLASS", "DATA", "NESTED_DATA", "RAISES", "RETURNS", "Call", "Effects", "FileEffects", "effects_in"]
-
 ACTS, RAISES, RETURNS = "acts", "raises", "returns"
 DATA, NESTED_DATA, CLASS = "<data>", "<nested data>", "<class>"
 """Values: a new string or container; a new container of such values; a class of the program, or an object of it."""

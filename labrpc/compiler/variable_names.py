@@ -13,8 +13,6 @@ import sys
 
 from labrpc.compiler.local_flow import assigned_by, statements_in
 
-__all__ = ["LIBRARY", "SELF", "Scope", "is_local", "last_name"]
-
 SELF, LIBRARY = "self", "<library>"
 """The names of a method's own object, and of the standard library as a whole."""
 

@@ -14,8 +14,6 @@ from collections.abc import Iterator
 
 from labrpc.compiler.instrument import call_node
 
-__all__ = ["SPELLINGS", "VARIABLES", "watch_assignments"]
-
 SPELLINGS = {
     snake: (snake, f"_{snake}", camel, f"_{camel}")
     for snake, camel in (

@@ -38,16 +38,6 @@ from labrpc.sandbox.confinement import PROTECTIONS
 from labrpc.wire.frames import HostSettings
 from labrpc.wire.socket_messages import receive, send
 
-__all__ = [
-    "READY",
-    "ForkServer",
-    "describe_status",
-    "innermost_site",
-    "memory_file",
-    "shared_cpu_seconds",
-    "shared_fork_server",
-]
-
 _MAIN = "labrpc.fork_server_main"
 _START = "import sys; sys.path[:0] = {first!r}; from " + _MAIN + " import main; main({descriptor})"
 _STANDARD_LIBRARY = [os.path.dirname(os.__file__), os.path.join(os.path.dirname(os.__file__), "lib-dynload")]

@@ -36,8 +36,6 @@ from labrpc.storage.file_system.folder import Folder
 from labrpc.wire import frames
 from labrpc.wire.codec import CodecError, Registry, decode, encode
 
-__all__ = ["HostBase", "HostEnd"]
-
 _LIBRARY_FRAMES = 3
 _LONGEST_ERROR = 160
 _OUTPUT_PERIOD_NS = 100_000_000

@@ -10,11 +10,9 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Any, Protocol
 
-from labrpc.hosts.server_api import AsyncClientEnd
+from labrpc.hosts.client_end import AsyncClientEnd
 from labrpc.storage.persister import Persister
 from labrpc.wire.codec import Registry
-
-__all__ = ["ProgramHost"]
 
 
 class ProgramHost(Protocol):

@@ -41,7 +41,6 @@ from labrpc.sandbox import audit_hook
 if TYPE_CHECKING:
     from labrpc.machine.libraries.finder import Libraries
 
-__all__ = ["Loader", "packed_library", "unpack_library", "warm"]
 
 _SERVER_NAMES = (
     "SHARDS",

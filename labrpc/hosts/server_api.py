@@ -19,19 +19,6 @@ from typing import Any, NamedTuple, TypeVar
 
 from labrpc.base import context, python_internals
 from labrpc.errors import UsageError
-from labrpc.hosts.client_end import AsyncClientEnd, ClientEnd
-
-__all__ = [
-    "Annotation",
-    "AsyncClientEnd",
-    "ClientEnd",
-    "Handler",
-    "annotate",
-    "handlers_of",
-    "rpc",
-    "service_name",
-    "undecorated",
-]
 
 F = TypeVar("F", bound=Callable[..., Any])
 

@@ -6,8 +6,6 @@ import pkgutil
 import sys
 from pathlib import Path
 
-__all__ = ["ALLOWED", "FOR_PROJECTS", "NETWORK", "OVERLAYS", "PRIVATE", "REFUSED", "SIMULATED"]
-
 ALLOWED = frozenset(
     """
     __future__ abc array ast base64 binascii bisect calendar cmath codecs collections collections.abc

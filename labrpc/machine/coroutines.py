@@ -19,19 +19,6 @@ from typing import Any, NamedTuple
 from labrpc.base import context, python_internals
 from labrpc.machine.thread_states import site_of
 
-__all__ = [
-    "BLOCKED_LOOP",
-    "BlockedLoop",
-    "blocked_loop",
-    "call_on_thread",
-    "end_tasks",
-    "host_loop",
-    "next_site",
-    "run_on_loop",
-    "waiting_tasks",
-    "watch_for_missing_awaits",
-]
-
 BLOCKED_LOOP = "blocked-loop"
 """The kind of the warning about a blocking call in an event loop."""
 

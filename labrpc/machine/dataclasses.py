@@ -14,8 +14,6 @@ from typing import Any
 from labrpc.base import generated_code
 from labrpc.machine.host_modules import adapt
 
-__all__ = ["shared_module"]
-
 
 @functools.cache
 def shared_module() -> ModuleType:

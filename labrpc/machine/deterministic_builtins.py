@@ -13,16 +13,6 @@ from collections.abc import Callable, ItemsView, Iterable, Iterator, KeysView
 from enum import Enum
 from typing import Any
 
-__all__ = [
-    "OrderedFrozenSet",
-    "OrderedSet",
-    "is_instance",
-    "ordering_operators",
-    "set_operators",
-    "stable_hash",
-    "stable_sum",
-]
-
 _VIEWS = (KeysView, ItemsView)
 
 

@@ -20,25 +20,6 @@ from labrpc.machine.green_thread import GreenThread
 from labrpc.machine.kernel import Kernel
 from labrpc.machine.thread_states import StackLine, ThreadState, described, site_of
 
-__all__ = [
-    "LOCK_WAIT_LIMIT_NS",
-    "describe_objects",
-    "describe_threads",
-    "examine_acquire",
-    "functions",
-    "held_locks",
-    "lock_name",
-    "overdue_acquire",
-    "server_frames",
-    "state",
-    "thread_name",
-    "thread_states",
-    "top_frame",
-    "warn_of_foreign_release",
-    "warn_of_put_under_lock",
-    "where",
-]
-
 LOCK_WAIT_LIMIT_NS = 2_000_000_000
 """An acquire without a timeout that waits longer than this is reported as a deadlock."""
 

@@ -5,8 +5,6 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Any
 
-__all__ = ["FOR_THE_DISK", "SLEEPS", "STALLED", "GreenThread"]
-
 FOR_THE_DISK, STALLED = "waits for the disk", "is stalled by the scheduler"
 """Two values of `GreenThread.waits_for`."""
 

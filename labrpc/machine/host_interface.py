@@ -8,8 +8,6 @@ from typing import Any, Protocol, cast
 from labrpc.base import context
 from labrpc.wire.frames import HostSettings
 
-__all__ = ["CodeHost", "current_host"]
-
 
 class CodeHost(Protocol):
     """A virtual or real host, as the modules in `labrpc.machine.stdlib` see it."""

@@ -20,8 +20,6 @@ from typing import Any
 
 from labrpc.base import context
 
-__all__ = ["STANDARD", "adapt", "adapt_package", "adapt_standard_modules"]
-
 _SINCE_3_14 = ["annotationlib"] if sys.version_info >= (3, 14) else []
 STANDARD = ("dataclasses", "enum", "inspect", "pkgutil", "typing", *_SINCE_3_14)
 """The shared standard modules that use `sys.modules`. A test searches Python's source for any that are missing here."""

@@ -18,8 +18,6 @@ from labrpc.machine.host_interface import CodeHost
 from labrpc.machine.observer import Observer
 from labrpc.wire.frames import Effect
 
-__all__ = ["Kernel", "current_host"]
-
 
 class Kernel(CodeHost, Protocol):
     """The interface of a virtual host for the code that runs on it. `labrpc.virtual.host.Host` implements it."""

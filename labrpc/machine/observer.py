@@ -11,8 +11,6 @@ from typing import Any, Protocol
 from labrpc.machine.green_thread import GreenThread
 from labrpc.wire.races import Race
 
-__all__ = ["Observer"]
-
 
 class Observer(Protocol):
     """The observer of one host, created by `CodeBundle.observer`. Incarnations that share modules also share it."""

@@ -6,8 +6,6 @@ from sys import _getframe
 from traceback import FrameSummary
 from types import CodeType, FrameType
 
-__all__ = ["Makers", "blame_makers", "calling_lines", "makers_of"]
-
 Makers = list[tuple[CodeType, int]]
 
 _DEPTH = 3

@@ -11,8 +11,6 @@ from typing import NamedTuple
 from labrpc.base.thread_names import shown_name
 from labrpc.machine.host_interface import CodeHost
 
-__all__ = ["StackLine", "ThreadState", "described", "site_of"]
-
 _NUMBERED = re.compile(r"\bThread-\d+")
 
 

@@ -25,8 +25,6 @@ from labrpc.storage.persister import MemoryPersister, Persister
 from labrpc.wire import frames
 from labrpc.wire.socket_messages import Splitter, frame
 
-__all__ = ["serve"]
-
 _encode = msgspec.msgpack.Encoder().encode
 _decode_item = msgspec.msgpack.Decoder(frames.InboxItem).decode
 

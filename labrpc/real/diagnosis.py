@@ -13,8 +13,6 @@ from labrpc.machine.coroutines import waiting_tasks
 from labrpc.machine.thread_states import StackLine, ThreadState, site_of
 from labrpc.real.threads import ThreadedHost
 
-__all__ = ["innermost_site", "thread_states"]
-
 
 def thread_states(host: ThreadedHost) -> list[ThreadState]:
     """Returns the states of the host's busy threads, followed by those of its `asyncio` tasks."""

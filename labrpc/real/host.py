@@ -28,8 +28,6 @@ from labrpc.storage.persister import Contents, Persister
 from labrpc.wire import frames
 from labrpc.wire.codec import CodecError, Registry, decode, encode
 
-__all__ = ["RealHost"]
-
 _MOST_HANDLERS = 64
 _MOST_CONTROLS = 256
 """The most threads for calls from the test.

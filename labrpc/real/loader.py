@@ -12,8 +12,6 @@ from labrpc.hosts.loader import Loader
 from labrpc.real import stdlib
 from labrpc.real.threads import ThreadedHost
 
-__all__ = ["RealLoader"]
-
 
 class RealLoader(Loader):
     """Loads the modules of one incarnation; see `labrpc.hosts.loader.Loader`."""

@@ -18,8 +18,6 @@ from pathlib import Path
 
 from labrpc.simulation.clock import Stall
 
-__all__ = ["MachineWatch"]
-
 _TICK_S = 0.005
 _WINDOW_S = 0.25
 """Delays are summed over a window of this length: many short delays slow a server as much as a long one."""

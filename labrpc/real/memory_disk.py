@@ -19,8 +19,6 @@ from labrpc.storage.persister import LatestContents, check_save
 from labrpc.storage.threaded_save import ThreadedSave
 from labrpc.wire import frames
 
-__all__ = ["MemoryDisk"]
-
 
 @known_as("Persister")
 class MemoryDisk(LatestContents):

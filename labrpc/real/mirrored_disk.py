@@ -25,9 +25,6 @@ from labrpc.storage.threaded_save import ThreadedSave
 from labrpc.storage.wal import DiskCorruption
 from labrpc.wire import frames
 
-__all__ = ["LostSave", "MirroredDisk", "MirroredSave", "advice", "recovered"]
-
-
 _MOST_KEPT = 64 << 20
 
 

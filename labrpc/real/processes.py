@@ -42,8 +42,6 @@ from labrpc.storage.persister import Contents, MemoryPersister
 from labrpc.wire import frames
 from labrpc.wire.socket_messages import Splitter, frame
 
-__all__ = ["RealProcess", "RealProcessMachines"]
-
 MOST_UNREAD = 64 << 20
 """The most bytes that may be queued for a child to read."""
 

@@ -17,8 +17,6 @@ from labrpc.machine.stdlib import Fill, Modules, network, os_and_sys
 from labrpc.real import threads
 from labrpc.real.threads import ThreadedHost
 
-__all__ = ["FILLS"]
-
 _LONGEST_SELECT_S = 0.05
 
 

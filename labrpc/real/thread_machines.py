@@ -17,8 +17,6 @@ from labrpc.real.thread_reaper import Reaper
 from labrpc.storage.persister import MemoryPersister
 from labrpc.wire import frames
 
-__all__ = ["ArrivingEffect", "Mailbox", "RealMachine", "RealMachines", "ThreadMachine", "ThreadMachines"]
-
 _PATIENCE_S = 2.0
 """Seconds to wait after the run for the threads of all servers to end."""
 

@@ -13,8 +13,6 @@ import time
 
 from labrpc.real.host import RealHost
 
-__all__ = ["Reaper"]
-
 _GRACE_S = 0.1
 """Seconds that a server has to end by itself."""
 

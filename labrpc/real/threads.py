@@ -24,8 +24,6 @@ from labrpc.base.random_streams import Streams
 from labrpc.machine.host_interface import CodeHost
 from labrpc.machine.thread_makers import blame_makers, calling_lines
 
-__all__ = ["HostThread", "HostTimer", "Roster", "ThreadedHost", "Workers", "namespace"]
-
 IDLE = "lab idle"
 """The name of an idle worker."""
 

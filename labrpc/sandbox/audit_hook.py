@@ -13,8 +13,6 @@ import os
 import sys
 from typing import Any
 
-__all__ = ["EXIT_STATUS", "FORBIDDEN", "end", "is_watching", "operation_in", "watch"]
-
 EXIT_STATUS = 120
 
 FORBIDDEN = {

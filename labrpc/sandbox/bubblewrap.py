@@ -19,8 +19,6 @@ import sysconfig
 import threading
 from pathlib import Path
 
-__all__ = ["LAB", "command", "environment", "packages", "stdlib", "unavailable"]
-
 LAB = "/lab"
 """The folder where labrpc and its dependencies are mounted inside the sandbox."""
 

@@ -11,8 +11,6 @@ import struct
 
 from labrpc.sandbox.libc import call
 
-__all__ = ["refuse_everything"]
-
 _CREATE_RULES, _RESTRICT_SELF = 444, 446
 _ASK_VERSION = 1
 _FILE_RIGHTS = (0, 13, 14, 15, 15, 16)

@@ -7,8 +7,6 @@ import functools
 import os
 from typing import Any
 
-__all__ = ["call", "clone", "write_setting"]
-
 _CLONE = {"x86_64": 56, "aarch64": 220}
 
 

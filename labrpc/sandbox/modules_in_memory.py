@@ -24,8 +24,6 @@ from typing import NamedTuple
 
 from labrpc.sandbox import bubblewrap
 
-__all__ = ["install"]
-
 _LEFT_OUT = {
     "__pycache__",
     "dist-packages",

@@ -11,8 +11,6 @@ import os
 
 from labrpc.sandbox.libc import call, clone, write_setting
 
-__all__ = ["TEMPORARY_BYTES", "cover_mounts", "fork", "map_ids", "unavailable"]
-
 TEMPORARY_BYTES = 16 << 20
 """The size of a child's temporary folder."""
 

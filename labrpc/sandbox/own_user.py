@@ -13,8 +13,6 @@ import tempfile
 
 from labrpc.sandbox.libc import call
 
-__all__ = ["is_available", "take"]
-
 _FIRST, _COUNT = 61184, 4336
 """The first number and the size of a range of user IDs that no account has.
 

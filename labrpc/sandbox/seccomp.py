@@ -15,8 +15,6 @@ import sys
 
 from labrpc.sandbox.libc import call
 
-__all__ = ["prepare", "refuse_the_rest", "unavailable"]
-
 # Name, number on x86_64, number on aarch64 (-1: there is no such call).
 _ALWAYS = """
     read 0 63, write 1 64, close 3 57, stat 4 -1, fstat 5 80, lstat 6 -1, poll 7 -1, lseek 8 62, mmap 9 222,

@@ -23,8 +23,6 @@ from labrpc.errors import UsageError
 from labrpc.simulation.network_climate import SLOW, Climate
 from labrpc.wire.frames import StalledLine
 
-__all__ = ["SCHEDULES", "Disturbance", "check_schedule"]
-
 SCHEDULES = ("mix", "uniform", "swarm", "pct", "none")
 
 _SHARES = {"uniform": 34, "swarm": 33, "pct": 33}

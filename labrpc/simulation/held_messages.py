@@ -10,8 +10,6 @@ from typing import Any, NamedTuple
 from labrpc.simulation.coordinator import Coordinator
 from labrpc.simulation.run_state import Rpc
 
-__all__ = ["Flight", "HeldMessages", "Treatment"]
-
 
 class Flight(NamedTuple):
     """One copy of a message in flight: the request of `rpc`, or its reply.

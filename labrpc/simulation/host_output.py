@@ -19,8 +19,6 @@ from operator import itemgetter
 from labrpc.wire import frames
 from labrpc.wire.journal import Annotated, AnnotationEnded, Journal, Printed
 
-__all__ = ["HostOutput"]
-
 _Output = Printed | Annotated | AnnotationEnded
 _FileKey = tuple[str, int, str]
 _GAP = b"\n(some output is left out here)\n"

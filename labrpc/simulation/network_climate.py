@@ -12,8 +12,6 @@ from dataclasses import dataclass
 
 from labrpc.errors import UsageError
 
-__all__ = ["SLOW", "Climate"]
-
 MS = 1_000_000
 
 SLOW = ("", "host", "link", "way")

@@ -24,8 +24,6 @@ from labrpc.wire.codec import encode
 from labrpc.wire.frames import GRPC_SEGMENT, Consumed, Packet
 from labrpc.wire.journal import Delivered, Dropped, Sent
 
-__all__ = ["Packets"]
-
 _FIRST_PAUSE_NS = 200_000_000
 _MOST_DOUBLINGS = 3
 _CONNECT_LIMIT_NS, _SEND_LIMIT_NS = 127_000_000_000, 924_000_000_000

@@ -16,8 +16,6 @@ from labrpc.storage import wal
 from labrpc.storage.durable_log import NO_SNAPSHOT, DurableLog, checked_snapshot, snapshot_name
 from labrpc.storage.files import Files
 
-__all__ = ["LOG_LIMIT", "DiskStore"]
-
 LOG_LIMIT = 4 << 20
 """The default size in bytes at which a commit replaces the log with a new one."""
 

@@ -27,8 +27,6 @@ from labrpc.errors import UsageError
 from labrpc.storage import wal
 from labrpc.storage.files import LOST_AND_FOUND, Files, OpenFile
 
-__all__ = ["NO_SNAPSHOT", "DurableLog", "checked_snapshot", "snapshot_name"]
-
 NO_SNAPSHOT = wal.SnapshotRef(0, 0, 0)
 
 _LOCK, _FORMAT, _LOG = "lock", "format", "log"

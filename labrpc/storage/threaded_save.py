@@ -6,8 +6,6 @@ import threading
 from collections.abc import Callable
 from typing import Any
 
-__all__ = ["ThreadedSave"]
-
 
 class ThreadedSave:
     """A thread-safe `labrpc.storage.persister.SaveFuture`. The disk calls `finish` when the save is durable."""

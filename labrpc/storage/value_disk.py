@@ -7,8 +7,6 @@ from typing import Any
 from labrpc.storage.persister import Persister, SaveFuture
 from labrpc.wire.codec import decode, encode
 
-__all__ = ["Disk"]
-
 
 class Disk:
     """Stores one value, of any type that can be sent in a message, across crashes. Each save is atomic."""

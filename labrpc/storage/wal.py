@@ -37,22 +37,6 @@ from typing import NamedTuple
 
 from labrpc.errors import HarnessError, UsageError
 
-__all__ = [
-    "HEADER_SIZE",
-    "RECORD_OVERHEAD",
-    "STAMP_SIZE",
-    "VERSION",
-    "DiskCorruption",
-    "Recovered",
-    "SnapshotRef",
-    "confirmation",
-    "corruption",
-    "header",
-    "recover",
-    "recover_all",
-    "state_record",
-]
-
 VERSION = 1
 STAMP_SIZE = 16
 

@@ -12,8 +12,6 @@ from collections.abc import Callable
 from labrpc.base.thread_names import thread_title
 from labrpc.wire import frames
 
-__all__ = ["BusyNotes", "announce_busy", "busy_listeners"]
-
 _AGAIN_AFTER_S = 60.0
 
 busy_listeners: list[Callable[[str], None]] = []

@@ -21,8 +21,6 @@ from labrpc.virtual.scheduler import Scheduler
 from labrpc.wire.codec import CodecError, decode_record, encode
 from labrpc.wire.frames import DisputedCommand
 
-__all__ = ["CommandWatch", "checksum_of"]
-
 T = TypeVar("T")
 
 

@@ -18,8 +18,6 @@ from typing import Any
 
 from labrpc.machine.deterministic_builtins import OrderedSet
 
-__all__ = ["Definitions"]
-
 _CONSTANTS = frozenset({type(None), type(...), type(NotImplemented), bool, int, float, complex, str, bytes})
 _TABLES = frozenset({list, dict, set, OrderedSet, deque, defaultdict, Counter, OrderedDict, bytearray})
 _CACHE = type(functools.cache(len))

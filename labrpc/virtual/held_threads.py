@@ -14,8 +14,6 @@ from collections.abc import Callable, Hashable, Sequence
 from labrpc.base.thread_names import CALL
 from labrpc.machine.green_thread import STALLED, GreenThread
 
-__all__ = ["HELD_CALL_TAG", "SINGLE_THREAD", "STALL_TAG", "HeldThreads"]
-
 STALL_TAG = "stall"
 """The tag of the annotations on stalled threads. That of a held thread lasts until the thread continues."""
 

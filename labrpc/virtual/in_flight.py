@@ -6,8 +6,6 @@ from labrpc.simulation.coordinator import Coordinator
 from labrpc.simulation.held_messages import Flight, HeldMessages
 from labrpc.virtual.clock import VirtualClock
 
-__all__ = ["InFlight"]
-
 
 class InFlight(HeldMessages):
     """Also reaches the messages that are already on their way, by taking them out of the clock's event queue."""

@@ -12,8 +12,6 @@ from labrpc.machine.coroutines import end_tasks
 from labrpc.machine.kernel import Kernel
 from labrpc.virtual.definitions import Definitions
 
-__all__ = ["KeptModules"]
-
 _EVENT_LOOP_KEYS = "loop", "loops", "sockets"
 """The entries of `host.stdlib` that belong to event loops. They are useless once the host's threads have ended."""
 

@@ -20,8 +20,6 @@ from labrpc.compiler.bundle import CodeBundle
 from labrpc.virtual.scheduler import Scheduler
 from labrpc.wire.frames import StalledLine
 
-__all__ = ["LineStalls"]
-
 _LONGEST_NS = 30_000_000
 """The longest stall. Ordinary seeded stalls can be as long, so every test tolerates it."""
 _WINDOWS = (4, 12, 36)

@@ -16,8 +16,6 @@ from labrpc.machine.coroutines import BLOCKED_LOOP, blocked_loop, next_site
 from labrpc.machine.green_thread import FOR_THE_DISK, STALLED, GreenThread
 from labrpc.machine.kernel import Kernel
 
-__all__ = ["SPIN_REMEDY", "LoopMonitor"]
-
 _UNWATCHED_TURNS = 100
 """How many iterations a loop may run without waiting before the monitor starts to count what runs in it."""
 

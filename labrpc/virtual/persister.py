@@ -22,8 +22,6 @@ from labrpc.machine.kernel import Kernel
 from labrpc.storage.persister import Contents, LatestContents, MemorySave, check_save
 from labrpc.wire import frames
 
-__all__ = ["HostPersister", "HostSave"]
-
 SYNC_NS = 200_000
 """The least time that an `fsync` takes."""
 

@@ -24,8 +24,6 @@ from collections.abc import Sequence
 from labrpc.base.random_streams import Streams
 from labrpc.machine.green_thread import GreenThread
 
-__all__ = ["AT_LOCK", "AT_VARIABLE", "StallPins", "TurnPins", "pin_at", "pin_of", "turn_of"]
-
 AT_LOCK = "/lock"
 AT_VARIABLE = "/variable"
 

@@ -32,8 +32,6 @@ from collections.abc import Sequence
 from labrpc.base.random_streams import Streams
 from labrpc.machine.green_thread import GreenThread
 
-__all__ = ["Priorities"]
-
 _PRIORITIES = 1 << 30
 
 

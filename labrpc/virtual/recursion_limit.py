@@ -12,8 +12,6 @@ from collections.abc import Iterator
 
 from labrpc.base.python_internals import recursion_depth
 
-__all__ = ["ALLOWANCE", "allow", "deeper"]
-
 ALLOWANCE = 1000
 """How many calls a thread of a host may nest. This is Python's own default limit."""
 

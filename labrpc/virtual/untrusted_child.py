@@ -23,8 +23,6 @@ from labrpc.wire import frames
 from labrpc.wire.codec import CodecError, decode_record
 from labrpc.wire.races import Race
 
-__all__ = ["Bounds", "BrokenClaim", "Claims", "RunBudget", "harmless"]
-
 _SLACK_NS = 1_000_000_000
 """How far a step may exceed its quantum. Reading one long message can take that much."""
 

@@ -32,8 +32,6 @@ from labrpc.machine.green_thread import FOR_THE_DISK, GreenThread
 from labrpc.machine.kernel import Kernel
 from labrpc.wire import frames
 
-__all__ = ["VariableWatch", "WatchedHost"]
-
 T = TypeVar("T")
 
 _MISSING: Any = object()

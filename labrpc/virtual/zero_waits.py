@@ -11,8 +11,6 @@ from labrpc.machine import diagnosis
 from labrpc.machine.green_thread import GreenThread
 from labrpc.machine.kernel import Kernel
 
-__all__ = ["ZeroWait", "ZeroWaits"]
-
 _SAMPLE_STEPS = 1_000
 """A thread's calls are sampled this many preemption points apart, because finding a call's line takes time."""
 

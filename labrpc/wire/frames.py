@@ -13,40 +13,6 @@ import msgspec
 
 from labrpc.wire.races import Race
 
-__all__ = [
-    "GRPC_SEGMENT",
-    "LEAST_OUTPUT",
-    "LONGEST_PATH",
-    "Annotation",
-    "AnnotationEnd",
-    "Answer",
-    "Apply",
-    "Boot",
-    "Busy",
-    "Call",
-    "Consumed",
-    "Control",
-    "ControlResult",
-    "Diagnosis",
-    "DiskChange",
-    "DisputedCommand",
-    "Disturb",
-    "Dump",
-    "Effect",
-    "FileChange",
-    "HostSettings",
-    "InboxItem",
-    "Output",
-    "Packet",
-    "Raced",
-    "Reply",
-    "Request",
-    "Save",
-    "Saved",
-    "SetClock",
-    "StalledLine",
-]
-
 
 class _Frame(msgspec.Struct, array_like=True, tag=True, gc=False):
     pass

@@ -13,8 +13,6 @@ import msgspec
 
 from labrpc.wire import socket_messages
 
-__all__ = ["NOTE_TAG", "Code", "Frame", "FrameKey", "Pairs", "Status", "decode_frame", "frame_in", "segment_of"]
-
 NOTE_TAG = "gRPC"
 """The tag of the annotations with which a host reports failures that no frame shows, such as a missed deadline."""
 

@@ -16,8 +16,6 @@ from msgspec.structs import replace
 from labrpc.base.verdict import Verdict
 from labrpc.wire.journal import Controlled, Journal, Returned, Sent
 
-__all__ = ["Search", "call_events", "first", "latest", "naming"]
-
 Search = Callable[[Journal], list[int]]
 """Returns the numbers (from 1) of some events, or [] if there are none. The one that matters most comes last."""
 

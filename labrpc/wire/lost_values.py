@@ -14,8 +14,6 @@ from typing import Any
 
 from labrpc.base import context
 
-__all__ = ["unannotated_attributes", "with_warnings"]
-
 
 def unannotated_attributes(cls: type) -> list[str]:
     """Returns the attributes of a dataclass that look like fields with a default value, but are no fields."""

@@ -13,8 +13,6 @@ from collections.abc import Callable, Sequence
 from types import BuiltinFunctionType, FunctionType
 from typing import Any
 
-__all__ = ["EVERYWHERE", "CannotTravel", "name_of", "put_together", "taken_apart"]
-
 EVERYWHERE = frozenset(
     {
         *(f"builtins:{name}" for name in ("set", "frozenset", "list", "dict", "int", "str", "complex")),

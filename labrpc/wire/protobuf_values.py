@@ -11,8 +11,6 @@ from typing import Any
 
 from labrpc.wire.codec import EnumRecord, Record
 
-__all__ = ["fields_of", "is_protobuf_list", "is_protobuf_message", "record_of"]
-
 
 def is_protobuf_message(cls: type) -> bool:
     return any((base.__module__, base.__name__) == ("google.protobuf.message", "Message") for base in cls.__mro__)

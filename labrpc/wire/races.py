@@ -4,8 +4,6 @@ from __future__ import annotations
 
 from msgspec import Struct
 
-__all__ = ["Access", "Caller", "Race"]
-
 
 class Caller(Struct, frozen=True, array_like=True):
     """One frame of the call stack at the time of an access."""

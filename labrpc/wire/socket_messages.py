@@ -8,8 +8,6 @@ import time
 from collections.abc import Awaitable, Callable
 from typing import IO
 
-__all__ = ["LONGEST", "Splitter", "frame", "read", "read_async", "receive", "send"]
-
 _HEADER = 4
 _PIECE = 1 << 20
 

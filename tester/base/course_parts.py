@@ -30,24 +30,6 @@ from tester.base.material import LABS, material_root
 from tester.base.stored_files import bytes_of, parse_toml, text_of
 from tester.parts import LAB_PACKAGES, LAB_PARTS, NAME, TABLE, Part, part_of, set_course_parts
 
-__all__ = [
-    "FILE",
-    "KEYS",
-    "VARIABLE",
-    "Declarations",
-    "activate",
-    "active_course",
-    "check_imports",
-    "course_files",
-    "declarations_in",
-    "files_of_tests",
-    "read_course",
-    "released_files",
-    "use_course",
-    "use_inherited_course",
-    "use_nearest_course",
-]
-
 FILE = COURSE_FILE
 """The name of a course's file, both in the course's folder and in a student's lab."""
 

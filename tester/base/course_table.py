@@ -11,8 +11,6 @@ from typing import Any
 
 from labrpc.errors import UsageError
 
-__all__ = ["INSTRUCTOR", "CourseTable", "in_zone", "suggestion"]
-
 INSTRUCTOR = "instructor"
 """The name of the table in course.toml that only the instructor's commands read."""
 

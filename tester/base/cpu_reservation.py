@@ -11,8 +11,6 @@ import itertools
 import os
 import socket
 
-__all__ = ["own_cpu", "take_cpu"]
-
 
 @functools.cache
 def own_cpu() -> int | None:

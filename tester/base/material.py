@@ -14,20 +14,6 @@ from pathlib import Path
 from labrpc.errors import UsageError
 from raftlab.labs import is_lab
 
-__all__ = [
-    "HARNESS_ROOT",
-    "IS_SIMULATOR",
-    "LABS",
-    "MATERIAL",
-    "SIMULATOR_ONLY",
-    "SKELETON",
-    "is_packed",
-    "is_test_data",
-    "material_root",
-    "place_of",
-    "reference_root",
-]
-
 LABS = "tests/labs"
 """The folder of the graded tests, relative to `material_root`."""
 

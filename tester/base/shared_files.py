@@ -11,8 +11,6 @@ from msgspec import Struct, field
 
 from tester.base.stored_files import load
 
-__all__ = ["DESCRIPTION", "shared_files"]
-
 DESCRIPTION = "variant.toml"
 
 

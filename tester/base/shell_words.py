@@ -8,8 +8,6 @@ import shlex
 from collections.abc import Iterable
 from pathlib import Path
 
-__all__ = ["command_line", "folded", "quoted", "readable", "relative"]
-
 _PLAIN = re.compile(r"[\w/:=+][\w/:=+.-]*|\.[\w/.-]*|-[\w-]*(=[\w/:.-]+)?", re.ASCII)
 """Matches the words that need no quotes in either cmd or PowerShell."""
 

@@ -16,8 +16,6 @@ import msgspec
 
 from labrpc.errors import UsageError
 
-__all__ = ["MARK", "bytes_of", "decoded", "encoding_of", "load", "parse_toml", "text_of"]
-
 T = TypeVar("T")
 
 MARK = "\N{BYTE ORDER MARK}"

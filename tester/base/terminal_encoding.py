@@ -17,8 +17,6 @@ import unicodedata
 
 from rich.cells import cell_len
 
-__all__ = ["replace_what_cannot_be_shown"]
-
 _HANDLER = "raftlab.similar"
 
 _SIMILAR = {

@@ -11,8 +11,6 @@ from collections import deque
 from collections.abc import Callable
 from typing import Generic, TypeVar
 
-__all__ = ["Excerpt", "clipped", "excerpt"]
-
 FIRST, LAST = 500, 300
 """How many lines are shown at the beginning and at the end."""
 

@@ -7,8 +7,6 @@ import sys
 import textwrap
 from collections.abc import Iterable, Sequence
 
-__all__ = ["clauses", "contrasted", "listed", "seconds", "short_repr", "shortened", "some", "span", "wrapped_lines"]
-
 _SHORT_LINE = 120
 _PUNCTUATION = re.compile(r"""(?<!\w)'[^']*'|"[^"]*"|[][()]|; """)
 """Matches a quoted value, a bracket, or the end of a clause."""

@@ -12,8 +12,6 @@ from labrpc.simulation.held_messages import Flight
 from tester.clusters.cluster import Cluster
 from tester.trace.raft_exchanges import METHODS
 
-__all__ = ["SLOWDOWN", "fire_timers", "is_of_a_rival", "set_slow"]
-
 SLOWDOWN = 10
 
 _MOST_TIMERS = 400

@@ -38,7 +38,6 @@ from tester.trace.journal_reader import read
 if TYPE_CHECKING:
     from tester.clusters.cluster import Cluster
 
-__all__ = ["RIGHT_RESULT", "Clerk", "Clerks", "Lock", "NotLinearizable"]
 
 RIGHT_RESULT = Rule(
     "right-result",

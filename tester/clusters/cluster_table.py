@@ -12,8 +12,6 @@ from tester.clusters.shard_cluster import ShardCluster
 from tester.clusters.solution_cluster import SolutionCluster
 from tester.clusters.txn_cluster import TxnCluster
 
-__all__ = ["CLUSTERS", "ClusterKind"]
-
 
 class ClusterKind(NamedTuple):
     """One kind of cluster. A test gets a factory that calls `cls` with the run as the first argument.

@@ -17,8 +17,6 @@ from labrpc.wire.journal import Sent
 from tester.clusters.shard_cluster import ShardCluster
 from tester.trace.payload_decoding import err_of, message_body
 
-__all__ = ["Cut", "MessageCut"]
-
 _REDIRECTIONS = "WRONG_LEADER", "WRONG_GROUP"
 
 

@@ -25,19 +25,6 @@ from labrpc.wire.journal_search import Search, first, latest, naming
 from tester.trace.payload_decoding import apply_msg, err_of, message_body, value_of
 from tester.trace.raft_exchanges import VOTE
 
-__all__ = [
-    "Examining",
-    "first_apply",
-    "latest_answer",
-    "latest_crash",
-    "latest_fault",
-    "latest_request",
-    "latest_result",
-    "latest_snapshot",
-    "latest_start",
-    "latest_vote_request",
-]
-
 
 class Examining:
     """The context manager of `Cluster.examining`."""

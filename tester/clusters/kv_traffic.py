@@ -13,8 +13,6 @@ from tester.clusters.cluster import Cluster
 from tester.clusters.service_cluster import ReplicatedKVCluster, RSMCluster
 from tester.judge.graded_rules import FAST_PUTS
 
-__all__ = ["MOST_RAFT_STATES", "TrafficClient", "demand_short_logs", "demand_speed", "put_alone", "run_traffic"]
-
 ITERATIONS = 3
 WORK_TIME = 1.0
 """Seconds of traffic in an iteration. It goes on for longer if a fault lasts longer."""

@@ -10,8 +10,6 @@ from __future__ import annotations
 from labrpc.wire.journal import Sent
 from tester.clusters.raft_cluster import RaftCluster
 
-__all__ = ["heartbeat_interval"]
-
 _SHORTEST_INTERVAL, _LONGEST_INTERVAL = 1 / 30, 0.5
 
 

@@ -21,8 +21,6 @@ from tester.clusters.kv_traffic import put_alone
 from tester.clusters.raft_cluster import ELECTION_TIMEOUT
 from tester.clusters.service_cluster import ReplicatedKVCluster
 
-__all__ = ["LeaderChanges"]
-
 _OLD_LEADER = "an old leader after a new one had committed a put"
 _NEW_LEADER = "a leader that was just elected"
 

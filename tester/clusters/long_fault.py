@@ -11,8 +11,6 @@ from collections.abc import Iterator
 
 from tester.clusters.cluster import Cluster
 
-__all__ = ["FOR_LONG_WAITS", "LONG_FAULT", "long_fault"]
-
 __tracebackhide__ = True
 
 LONG_FAULT = 30.0

@@ -18,8 +18,6 @@ from tester.clusters.kv_traffic import TrafficClient, put_alone
 from tester.clusters.shard_cluster import PATIENCE, Controller, ShardCluster
 from tester.judge.graded_rules import TAKES_SNAPSHOTS
 
-__all__ = ["Keys", "busy_clerks", "change_until_cut_off", "force_snapshots", "key_in", "put_at_the_leaders"]
-
 _PAUSE_PER_CLERK = 0.15
 """Seconds; see `tester.clusters.kv_traffic.PAUSE_PER_CLIENT`."""
 

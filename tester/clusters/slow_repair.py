@@ -11,8 +11,6 @@ from tester.clusters.cluster import Cluster
 from tester.trace.payload_decoding import message_body
 from tester.trace.raft_exchanges import APPEND
 
-__all__ = ["SlowRepair"]
-
 _FEWEST_STEPS = 10
 """A fast repair may also go back by a single entry now and then."""
 

@@ -15,13 +15,13 @@ from labrpc.base.host_names import host_title, is_clerk
 from labrpc.errors import CodeFault
 from labrpc.wire.journal import Delivered, Sent
 from labrpc.wire.journal_search import call_events
-from tester.clusters.clerks import Clerk, Clerks, NotLinearizable
+from tester.clusters.clerks import Clerk, Clerks
 from tester.clusters.commit_cuts import MessageCut
 from tester.clusters.shard_cluster import PATIENCE, STORE, ShardCluster
 from tester.judge.clerk_rules import CERTAIN_NO_KEY
 from tester.judge.control_results import RESULT_TYPES
 from tester.judge.history_clock import host_of
-from tester.judge.linearizability import JUSTIFIED_CONFLICT, SERIALIZABLE, Refutation
+from tester.judge.linearizability import JUSTIFIED_CONFLICT, SERIALIZABLE, NotLinearizable, Refutation
 from tester.judge.shard_rules import ShardRules
 from tester.porcupine import KvInput, KvOutput, Model, Operation, TxnInput, transaction_model
 from tester.porcupine.models.decide_transactions import analyse

@@ -18,8 +18,6 @@ from tester.clusters.txn_cluster import ClerkDied, TxnClerk, TxnCluster
 from tester.judge.graded_rules import COMMITS_IN_TIME
 from tester.judge.linearizability import JUSTIFIED_CONFLICT
 
-__all__ = ["APART_FOR", "GOES_ON_WITHIN", "Bank", "CutOffCommit"]
-
 __tracebackhide__ = True
 
 GOES_ON_WITHIN = 10.0

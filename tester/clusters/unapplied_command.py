@@ -6,8 +6,6 @@ from collections.abc import Sequence
 
 from tester.base.text import listed
 
-__all__ = ["servers_named", "who_failed_to_apply"]
-
 
 def who_failed_to_apply(index: int, have: Sequence[int], lack: Sequence[int], *, needed: int, limit: str) -> str:
     """Describes a wait in which `needed` servers had to apply `index` within `limit`, such as "10 s".

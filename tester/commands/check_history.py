@@ -41,8 +41,6 @@ from tester.porcupine import (
 from tester.porcupine.evidence.explain import where
 from tester.porcupine.time_limit import TimeLimit
 
-__all__ = ["check_history", "list_models", "register"]
-
 _CONTRADICTION_S = 10.0
 _LONGEST_TEXT = 2_000
 _EXIT_CODES = {CheckResult.OK: 0, CheckResult.ILLEGAL: 1, CheckResult.UNKNOWN: 2}

@@ -13,21 +13,6 @@ from rich.text import Text
 
 from labrpc.errors import UsageError
 
-__all__ = [
-    "ALL_RUNS",
-    "FRESH",
-    "PARTS",
-    "WALL_LIMIT",
-    "WORKERS",
-    "Runner",
-    "as_command",
-    "names",
-    "on_os_error",
-    "say",
-    "say_stopped",
-    "warn",
-]
-
 PARTS = typer.Option(
     help="The parts to grade, separated by commas, such as 2A,2B.",
     show_default="the parts in course.toml, or else 2A to 4B",

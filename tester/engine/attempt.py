@@ -24,8 +24,6 @@ from tester.engine.graded import graded_test
 from tester.engine.run_spec import RunSpec
 from tester.engine.status import Status
 
-__all__ = ["Attempt", "LabTest", "attempt", "execute", "status_of"]
-
 During = contextlib.AbstractContextManager[Any]
 
 

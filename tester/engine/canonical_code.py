@@ -10,8 +10,6 @@ import ast
 from collections.abc import Iterator
 from itertools import groupby
 
-__all__ = ["canonical", "is_docstring"]
-
 
 def canonical(node: object) -> str:
     """Returns the canonical ASCII text of a syntax node, or of the value of one of its fields."""

@@ -29,8 +29,6 @@ from tester.engine.attempt import Attempt, execute
 from tester.judge.applied_commands import UNCHANGED_COMMAND
 from tester.trace.payload_decoding import apply_msg
 
-__all__ = ["blame_changed_command"]
-
 
 def blame_changed_command(made: Attempt, *, wall_s: float | None = None) -> None:
     """Replaces the error of `made` if its service has caused the failure by changing a delivered command.

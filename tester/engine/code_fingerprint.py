@@ -24,8 +24,6 @@ from labrpc.compiler.disk_cache import cached
 from tester.engine.deciding_code import deciding_code, modules_named, own_sources, parse
 from tester.engine.run_inputs import code_of_tests, hashes_of_data
 
-__all__ = ["file_of_tests", "forget", "solution", "with_tests", "without_tests"]
-
 _PROGRAMS = "tester.programs."
 """The prefix of the programs that hosts load with the code under test. No import leads to them."""
 

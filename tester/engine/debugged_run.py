@@ -20,8 +20,6 @@ from labrpc.virtual.step_machine import StepMachines
 from tester.clusters.run import Options, Plan, Run
 from tester.parts import PACKAGES
 
-__all__ = ["DebuggedRun", "LeftDebugger", "calls_breakpoint", "check_lines"]
-
 _CALL = re.compile(r"^[^#\n]*\b(breakpoint|set_trace)\(", re.MULTILINE)
 
 

@@ -10,8 +10,6 @@ from labrpc.errors import UsageError
 from raftlab.handed_in import is_handed_in
 from tester.base.course_parts import use_nearest_course
 
-__all__ = ["file_name_of", "find_test", "has_own_servers", "own_test_files"]
-
 
 def find_test(test: str) -> str:
     """Returns the pytest node ID for `test`.

@@ -24,19 +24,6 @@ from labrpc.base.verdict import Rule
 from labrpc.virtual.scheduler import Scheduler
 from tester.clusters.run import Run
 
-__all__ = [
-    "STOPPED",
-    "TIME_LIMIT",
-    "TookTooLong",
-    "deferred",
-    "ended_after",
-    "interrupt",
-    "lift_wall_limit",
-    "limit_wall_time",
-    "limits",
-    "stops_on_sigterm",
-]
-
 STOPPED = 130
 """The exit code of the lab's commands after Ctrl-C. It follows the shell convention of 128 + SIGINT."""
 

@@ -11,8 +11,6 @@ from tester.base.material import IS_SIMULATOR
 from tester.clusters.run import reference_root
 from tester.parts import PACKAGES
 
-__all__ = ["nearest_code", "own_code"]
-
 
 def own_code() -> Path | None:
     """Returns the folder with this lab's own raft/ and kvraft/, or None if they are not installed."""

@@ -33,8 +33,6 @@ from labrpc.virtual.busy_threads import busy_listeners
 from labrpc.wire.socket_messages import Splitter, receive, send
 from raftlab.labs import INSTALL
 
-__all__ = ["Limits", "Lost", "WorkerProcess", "in_parallel", "is_worker", "serve"]
-
 T = TypeVar("T")
 R = TypeVar("R")
 W = TypeVar("W", bound="WorkerProcess")

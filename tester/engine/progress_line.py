@@ -19,7 +19,6 @@ from rich.control import Control
 if TYPE_CHECKING:
     from rich.progress import Progress
 
-__all__ = ["ProgressLine"]
 
 _FIRST_ESTIMATE_S = 3.0
 """No estimate is shown before this time, because the early rate mostly reflects the start-up of workers."""

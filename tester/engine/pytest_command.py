@@ -15,9 +15,6 @@ from raftlab.handed_in import is_handed_in
 from raftlab.labs import is_lab
 from raftlab.scratch_files import clashing_files
 
-__all__ = ["run_pytest", "start_pytest"]
-
-
 _INTERRUPTED = 2
 """The exit code of pytest after Ctrl-C, and after an error in collecting a test file."""
 

@@ -30,17 +30,6 @@ from tester.engine import interrupts
 from tester.engine.attempt import Attempt, execute
 from tester.engine.status import Status
 
-__all__ = [
-    "IGNORE_RISKS_HELP",
-    "assess_risk",
-    "cost_sentence",
-    "earlier_rule",
-    "earlier_sentence",
-    "is_only_risk",
-    "may_earn_credit",
-    "risk_of",
-]
-
 IGNORE_RISKS_HELP = (
     "Let the run continue after a violation that is only a risk of harm, such as a vote that was not saved."
 )

@@ -24,8 +24,6 @@ from tester.base.shell_words import relative
 from tester.base.text import some
 from tester.engine.deciding_code import parse, source_files
 
-__all__ = ["MAY_READ_FILES", "InputWatch", "code_of_tests", "data_of_tests", "hashes_of_data"]
-
 _LEFT_BY_TOOLS = re.compile(r"\..*|#.*#|.*~|__pycache__|Thumbs\.db|[Dd]esktop\.ini")
 MAY_READ_FILES = re.compile(rb"__file__|\b(?:open|Path)\(")
 _TAKES_PATHS = ("Path", "join", "joinpath", "listdir", "with_name")

@@ -14,8 +14,6 @@ from tester.base.shell_words import relative
 from tester.clusters.run import Options, protections
 from tester.engine.nearest_code import nearest_code, own_code
 
-__all__ = ["ALLOW_UNSANDBOXED_HELP", "confined", "demand_sandbox", "refusal", "why_not_sandboxed"]
-
 ALLOW_UNSANDBOXED_HELP = "Run code that a student has handed in with your own permissions, instead of in the sandbox."
 
 

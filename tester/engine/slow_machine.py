@@ -6,11 +6,9 @@ Other failures always count, even on a slow machine: a broken rule of the paper,
 from __future__ import annotations
 
 from labrpc.errors import CodeFault, HarnessStalled, InvariantViolation
-from tester.clusters.clerks import NotLinearizable
 from tester.clusters.run import Run
 from tester.engine.attempt import Attempt, execute
-
-__all__ = ["fair_verdict", "judge_fairly"]
+from tester.judge.linearizability import NotLinearizable
 
 MOST_STALL_NS = 250_000_000
 """The machine counts as overloaded if the harness stalls for longer. A clerk waits longer than this to retry."""

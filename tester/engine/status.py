@@ -5,8 +5,6 @@ from __future__ import annotations
 from collections.abc import Collection
 from enum import StrEnum
 
-__all__ = ["Status", "counts_as"]
-
 
 class Status(StrEnum):
     """The outcome of a run, as decided by `tester.engine.attempt.status_of`."""

@@ -10,8 +10,6 @@ import os
 from collections.abc import Iterator
 from pathlib import Path
 
-__all__ = ["RUN_BYTES", "cpu_count", "worker_count"]
-
 RUN_BYTES = 512 << 20
 """The memory that one worker needs, with its child processes. In part 4A, a Raft that polls takes about 440 MB."""
 

@@ -24,8 +24,6 @@ from tester.histories.jepsen import refuse_list_append
 from tester.histories.jepsen_events import JepsenEvent, edn_events, json_events, log_events
 from tester.histories.json_values import read_values
 
-__all__ = ["FORMATS", "check_length", "read_any"]
-
 FORMATS: Final = ("auto", "jsonl", "edn")
 
 _JSON: Final = re.compile(r'\[?\s*\{\s*["}]')

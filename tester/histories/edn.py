@@ -20,8 +20,6 @@ from weakref import WeakValueDictionary
 from labrpc.errors import UsageError
 from tester.base.text import shortened
 
-__all__ = ["MOST_DIGITS", "EdnError", "Keyword", "Map", "Symbol", "Tagged", "integer", "read_forms", "text_of"]
-
 MOST_DIGITS: Final = 4300
 """The maximum number of digits in an integer. Python refuses to convert longer ones."""
 

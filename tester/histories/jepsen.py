@@ -24,9 +24,7 @@ from labrpc.errors import UsageError
 from tester.histories.edn import Symbol, text_of
 from tester.histories.jepsen_events import JepsenEvent
 from tester.histories.jepsen_notation import NOTATIONS, Notation, is_pair, pair
-from tester.porcupine.model import Operation
-
-__all__ = ["JepsenOptions", "Understood", "fitting_models", "refuse_list_append", "understand"]
+from tester.porcupine.operation_timeline import Operation
 
 _OBSERVERS: Final = ("read", "get")
 _FALSE: Final = Symbol("false")

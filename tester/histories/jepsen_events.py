@@ -19,8 +19,6 @@ from msgspec import Struct
 from labrpc.errors import UsageError
 from tester.histories.edn import EdnError, Keyword, Map, Symbol, read_forms, text_of
 
-__all__ = ["JepsenEvent", "edn_events", "json_events", "log_events"]
-
 _TYPES: Final = ("invoke", "ok", "fail", "info")
 _FIELDS: Final = tuple(map(Keyword, ("process", "type", "f", "value", "key", "time", "index", "error")))
 _HISTORY: Final = Keyword("history")

@@ -17,8 +17,6 @@ from tester.porcupine import (
     StringKvOutput,
 )
 
-__all__ = ["NOTATIONS", "Notation", "is_pair", "pair"]
-
 
 class Notation(NamedTuple):
     """How Jepsen writes the operations of one model. The functions raise ValueError for a value of the wrong shape.

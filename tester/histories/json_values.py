@@ -10,8 +10,6 @@ from typing import Any, Final, NoReturn
 from labrpc.errors import UsageError
 from tester.histories.edn import MOST_DIGITS, integer
 
-__all__ = ["read_values"]
-
 _BETWEEN: Final = re.compile(r"[\s,]*")
 
 

@@ -52,8 +52,6 @@ from tester.porcupine import (
     transaction_model,
 )
 
-__all__ = ["KNOWN_MODELS", "KnownModel"]
-
 _MOST_SHOWN: Final = 60
 _STRING: Final = (str,)
 _INTEGER: Final = (int,)

@@ -26,8 +26,6 @@ from tester.porcupine import CheckResult, HistoryError, Model, Operation
 from tester.porcupine.checker import HistoryCheck
 from tester.porcupine.time_limit import TimeLimit
 
-__all__ = ["CheckedHistory", "judge"]
-
 _HINTS_S = 2.0
 """The least time for all extra checks together, which only produce notes.
 

@@ -17,16 +17,6 @@ from tester.base.text import contrasted, short_repr
 from tester.judge.raft_check import Check, RaftGroup
 from tester.trace.payload_decoding import ApplyMsg, apply_msg
 
-__all__ = [
-    "APPLY_MSG",
-    "IN_ORDER",
-    "SAME_COMMAND",
-    "SNAPSHOT_AHEAD",
-    "SNAPSHOT_STATE",
-    "UNCHANGED_COMMAND",
-    "AppliedLogs",
-]
-
 APPLY_MSG = Rule(
     "apply-msg",
     "A server puts only `ApplyMsg` objects into `apply_ch`, and the commands in these objects can be serialised.",

@@ -29,17 +29,6 @@ from tester.porcupine import KvInput, KvOutput
 from tester.trace.journal_reader import read
 from tester.trace.payload_decoding import err_of, message_body
 
-__all__ = [
-    "CERTAIN_NO_KEY",
-    "CERTAIN_VERSION",
-    "JUSTIFIED_MAYBE",
-    "KNOWN_RESULT",
-    "ONE_HOLDER",
-    "TOLD_RESULT",
-    "ClerkRules",
-    "is_about",
-]
-
 # In a verdict, the host is the clerk, and the latest event is the operation's return. The others are the attempt
 # that the verdict speaks of, and the latest reply. Facts: `key`, `call` ("get" or "put"), and `is_refused`, which is
 # whether the operation ended in VERSION.

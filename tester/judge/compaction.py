@@ -6,8 +6,6 @@ from labrpc.wire.journal import Booted, Saved, Saving, Stopped
 from tester.judge.raft_check import Check, RaftGroup
 from tester.trace.payload_decoding import ApplyMsg
 
-__all__ = ["Compaction"]
-
 
 class Compaction(Check):
     """Updates `KnownLogs.compacted` when a server's disk gets a new snapshot. It never ends the run.

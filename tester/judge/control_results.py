@@ -15,8 +15,6 @@ from labrpc.simulation.coordinator import Coordinator
 from labrpc.wire.journal_search import call_events
 from tester.base.text import short_repr
 
-__all__ = ["RESULT_TYPES", "checked"]
-
 RESULT_TYPES = Rule(
     "result-types",
     "When the test calls a method, the method returns a value of the documented type.",

@@ -9,8 +9,6 @@ from tester.judge.raft_check import Check, RaftGroup
 from tester.trace.raft_exchanges import Append
 from tester.trace.run_elements import Message
 
-__all__ = ["CONVERGES", "Convergence"]
-
 CONVERGES = Rule(
     "converges",
     "After the faults have stopped, every server applies all the entries that the leader has committed.",

@@ -9,8 +9,6 @@ from labrpc.base.verdict import Rule, Verdict
 from labrpc.wire.races import Access, Race
 from tester.base.text import some
 
-__all__ = ["NO_RACE", "describe", "verdict_on"]
-
 NO_RACE = Rule(
     "no-race",
     "If two threads use a variable and one of them changes it, a lock or some other synchronisation makes "

@@ -21,8 +21,6 @@ from tester.judge.send_delays import SendDelays
 from tester.trace.raft_exchanges import Append, Exchange, Vote
 from tester.trace.run_elements import Message
 
-__all__ = ["AT_ONCE_NS", "NEW_TIMEOUT", "STARTS_AS_FOLLOWER", "TIMER_RESET", "ElectionTimers"]
-
 NEW_TIMEOUT = Rule(
     "new-timeout",
     "A candidate waits for a new election timeout before it starts its next election.",

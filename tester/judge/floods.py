@@ -16,8 +16,6 @@ from labrpc.simulation.coordinator import Coordinator
 from labrpc.virtual.busy_threads import busy_listeners
 from labrpc.wire.journal import Controlled, Sent
 
-__all__ = ["COMES_TO_REST", "MOST_PER_SECOND", "Floods"]
-
 MOST_PER_SECOND = 200
 
 COMES_TO_REST = Rule(

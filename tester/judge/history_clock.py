@@ -22,8 +22,6 @@ from labrpc.wire.journal import Controlled
 from tester.porcupine import Operation
 from tester.trace.run_elements import Call
 
-__all__ = ["CallFinder", "HistoryClock", "host_of"]
-
 
 def host_of(operation: Operation) -> str:
     """Returns the host that did `operation`, such as "c0".

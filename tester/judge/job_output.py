@@ -10,8 +10,6 @@ from labrpc.base.verdict import Rule, Verdict
 from tester.base.text import contrasted
 from tester.programs.mapreduce_jobs import JOBS
 
-__all__ = ["ALL_KEYS", "KEY_ONCE", "OUTPUT_FILES", "RIGHT_LINES", "WHOLE_FILES", "ExpectedOutput"]
-
 # Facts: `file` is the output file that is wrong or missing, or "" if that is not known.
 WHOLE_FILES = Rule(
     "whole-files",

@@ -16,20 +16,6 @@ from tester.porcupine.errors import ModelError
 from tester.porcupine.evidence.explain import named_in, retold, suspects_in
 from tester.trace.run_elements import Call, RunTrace
 
-__all__ = [
-    "JUSTIFIED_CONFLICT",
-    "LINEARIZABLE",
-    "SERIALIZABLE",
-    "Blame",
-    "NotLinearizable",
-    "Refutation",
-    "Undecided",
-    "events_of",
-    "refutation_of",
-    "rival_events",
-    "time_of_failure",
-]
-
 LINEARIZABLE = Rule(
     "linearizable",
     "The clients' operations are linearizable: each one appears to take effect at a single moment between "

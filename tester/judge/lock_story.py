@@ -15,8 +15,6 @@ from labrpc.wire.codec import Record
 from tester.trace.payload_decoding import err_of
 from tester.trace.run_elements import Call, RunTrace
 
-__all__ = ["LockStory", "latest_call", "lock_story"]
-
 _LONGEST_VALUE = 200
 
 

@@ -6,8 +6,6 @@ from labrpc.base.verdict import Rule
 from tester.judge.raft_check import Check, RaftGroup
 from tester.trace.raft_exchanges import Append
 
-__all__ = ["ONE_ENTRY", "SAME_PREFIX", "TERMS_RISE", "LogMatching"]
-
 TERMS_RISE = Rule(
     "terms-rise",
     "The terms of the entries in a log never decrease from one entry to the next.",

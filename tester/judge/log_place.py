@@ -14,8 +14,6 @@ from labrpc.wire.codec import Record
 from tester.judge.applied_commands import AppliedLogs
 from tester.porcupine import Operation
 
-__all__ = ["effect_time", "log_index", "log_place"]
-
 
 def log_place(operation: Operation, applied: AppliedLogs) -> str:
     """Returns a clause such as "was applied at index 57", or "" if unknown. `operation` has its times in ns."""

@@ -10,8 +10,6 @@ import re
 from labrpc.base import code_rules
 from labrpc.base.verdict import Fact, Rule, Verdict
 
-__all__ = ["OLD", "read_old_verdict"]
-
 OLD = Rule(
     "old",
     "Earlier releases of raftlab saved a failure without the name of the violated rule. When you open such a failure, "

@@ -21,8 +21,6 @@ from tester.trace.raft_exchanges import Append
 from tester.trace.raft_run import RaftRun
 from tester.trace.run_elements import Message, RunTrace
 
-__all__ = ["FINAL_ERRS", "Answerer", "OperationStory"]
-
 FINAL_ERRS = "OK", "VERSION", "NO_KEY"
 """A clerk that gets one of these answers has no reason to try again."""
 

@@ -4,8 +4,6 @@ from __future__ import annotations
 
 from labrpc.base.verdict import Rule
 
-__all__ = ["APPLIED_IN_TIME", "LEADER_IN_TIME", "SAME_TERM"]
-
 LEADER_IN_TIME = Rule(
     "leader-in-time",
     "If a majority of the servers can communicate, they elect a leader within 5 seconds.",

@@ -12,8 +12,6 @@ from tester.judge.durability import DurabilityProbe
 from tester.trace.raft_exchanges import Vote
 from tester.trace.raft_trace import RaftTrace, TraceListener
 
-__all__ = ["Check", "RaftGroup"]
-
 
 class RaftGroup:
     """One Raft group of `size` servers: either a whole cluster, or the cluster's group `name`."""

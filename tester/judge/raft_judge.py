@@ -28,8 +28,6 @@ from tester.judge.scope import Scope
 from tester.judge.up_to_date import UpToDate
 from tester.trace.raft_trace import TraceListener
 
-__all__ = ["RaftJudge"]
-
 
 class RaftJudge:
     """Judges the `size` servers of a cluster, or of one of its groups, from now on.

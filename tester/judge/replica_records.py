@@ -14,8 +14,6 @@ from labrpc.base.verdict import Verdict
 from tester.base.text import listed
 from tester.judge.graded_rules import RIGHT_COUNT
 
-__all__ = ["ReplicaRecord", "difference", "unrestored"]
-
 _LARGEST, _LONGEST_RECORD = 1 << 63, 1000
 """The upper limits for a replica's record: on each number in it, and on the length of its `runs`."""
 

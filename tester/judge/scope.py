@@ -14,8 +14,6 @@ from dataclasses import dataclass
 
 from labrpc.base.verdict import Rule
 
-__all__ = ["Scope"]
-
 
 @dataclass(frozen=True)
 class Scope:

@@ -14,8 +14,6 @@ from labrpc.wire.journal import Booted, Saved, Saving, Stopped
 from tester.trace.raft_exchanges import Exchange
 from tester.trace.run_elements import Message
 
-__all__ = ["SendDelays"]
-
 
 class _Saves(Struct, gc=False):
     """A period in which a disk was busy without a break. Times are in ns."""

@@ -26,19 +26,6 @@ from tester.base.text import seconds
 from tester.trace.payload_decoding import err_of, message_body, value_of
 from tester.trace.shard_moves import DELETE, FREEZE, INSTALL, Move, move_of
 
-__all__ = [
-    "DELETE_AFTER_INSTALL",
-    "FROZEN_REFUSES",
-    "FROZEN_SAYS_SO",
-    "INSTALLS_WHAT_FROZE",
-    "NO_LOST_PUT",
-    "NO_STRAY_REQUEST",
-    "OLD_IS_REFUSED",
-    "ONE_OWNER",
-    "ONLY_OLD_IS_OLD",
-    "ShardRules",
-]
-
 # In a verdict, the hosts are the sender and the receiver of the offending message, and the latest event is its sending.
 # The others are the request that it answers, and the earlier answers that the verdict cites.
 # Facts: `shard`, and the `key` of a get or put.

@@ -9,8 +9,6 @@ from tester.trace.known_logs import LogEnd
 from tester.trace.raft_exchanges import Vote
 from tester.trace.run_elements import Message
 
-__all__ = ["OFFERS_ITS_LOG", "UP_TO_DATE", "UpToDate"]
-
 UP_TO_DATE = Rule(
     "up-to-date",
     "A server votes only for a candidate whose log is at least as up to date as its own.",

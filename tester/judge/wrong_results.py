@@ -15,8 +15,6 @@ from tester.porcupine.evidence.explain import named_in, one_of, suspecting, wher
 from tester.porcupine.models.decide_versioned import is_legal_before
 from tester.porcupine.operation_timeline import end_of
 
-__all__ = ["blame_wrong_results"]
-
 _describe = kv_model().describe_operation
 
 

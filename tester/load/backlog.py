@@ -8,8 +8,6 @@ from typing import Any
 
 from tester.load.load_statistics import Second
 
-__all__ = ["Backlog"]
-
 MOST_DELAYED_SHARE = 0.1
 """The share of operations that may be delayed outside of faults, since a fault's backlog takes a moment to clear."""
 

@@ -14,8 +14,6 @@ from math import inf
 
 from labrpc.base.histogram import Histogram
 
-__all__ = ["LoadStatistics", "Second", "throughput_of"]
-
 SLOT_SECONDS = 0.01
 
 DELAYED_SECONDS = 0.1

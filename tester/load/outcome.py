@@ -13,8 +13,6 @@ from tester.load.backlog import Backlog
 from tester.load.load_statistics import LoadStatistics, Second, throughput_of
 from tester.load.recoveries import Happened
 
-__all__ = ["NO_LOST_WRITE", "Outcome", "Promise"]
-
 NO_LOST_WRITE = "no acknowledged write lost"
 
 FORMAT, VERSION = "kvraft scenario", 1

@@ -14,8 +14,6 @@ from typing import Any
 
 from labrpc.errors import UsageError
 
-__all__ = ["SCENARIOS", "Scenario", "Step", "make_plan"]
-
 WARM_SECONDS = 2.0
 """Time before the first fault."""
 

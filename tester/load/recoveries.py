@@ -9,8 +9,6 @@ from dataclasses import dataclass
 from tester.load.load_statistics import LoadStatistics
 from tester.load.plans import Step
 
-__all__ = ["Happened", "calm_seconds", "judge_recoveries"]
-
 SLOW_SECONDS = 0.1
 """A fault has caused no outage if no operation took longer than this."""
 

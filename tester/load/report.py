@@ -19,8 +19,6 @@ from tester.base.pages.markup import Markup, filled, join, tag
 from tester.load.outcome import Outcome
 from tester.load.recoveries import Happened
 
-__all__ = ["Mark", "over_time", "report_html", "write_report"]
-
 WIDTH, LEFT, RIGHT = 1000, 64, 8
 CHART_HEIGHT = 130
 LANE = 18

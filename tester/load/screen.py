@@ -17,8 +17,6 @@ from tester.base.text import shortened
 from tester.load.load_statistics import LoadStatistics, throughput_of
 from tester.load.recoveries import Happened, judge_recoveries
 
-__all__ = ["Moment", "Screen", "ServerState", "line", "overview", "rows_of"]
-
 _COLUMNS = 56
 _COLUMN_SECONDS = 0.25
 _ROWS = 24

@@ -17,8 +17,6 @@ from tester.plugin.prompt import without_prompts
 from tester.plugin.pytest_internals import run_item, tear_down
 from tester.plugin.wall_limit import WallLimit
 
-__all__ = ["PytestTest", "is_lab_test"]
-
 _TEST = pytest.StashKey["PytestTest"]()
 
 

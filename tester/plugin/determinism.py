@@ -15,8 +15,6 @@ from labrpc.wire.journal import UNHASHED, Journal
 from raftlab.variables import for_child
 from tester.engine.pytest_command import start_pytest
 
-__all__ = ["JOURNAL_FILE", "first_difference", "journal_of_replay"]
-
 JOURNAL_FILE = "{test}-seed-{seed}-cluster-{number}.journal"
 """The file name under which --journal DIR saves each cluster's journal; see `labrpc.wire.journal.Journal.read`."""
 

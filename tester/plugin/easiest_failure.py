@@ -27,8 +27,6 @@ from tester.plugin.longrepr import Crash, Longrepr
 from tester.plugin.report import PrintedReport, prints_reports
 from tester.report.compose.failure_kinds import Difficulty
 
-__all__ = ["EASIEST", "EasiestFailure", "is_repeated_at_once"]
-
 EASIEST = pytest.StashKey["EasiestFailure"]()
 
 

@@ -33,8 +33,6 @@ from tester.report.compose.report_sections import Sections, story_lines, title_l
 from tester.report.compose.short_report import verdict_box
 from tester.report.omissions import STORY
 
-__all__ = ["LastScreen", "Opening", "replay_line"]
-
 _TIME = re.compile(r" {0,6}[\d…↻]")
 """Matches the first line of an event in a sequence diagram. Headings have nothing in the column of times."""
 _FEWEST_ROWS = 4

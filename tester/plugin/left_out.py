@@ -11,8 +11,6 @@ from tester.base.text import listed, some
 from tester.clusters.cluster import Cluster
 from tester.clusters.run import Run
 
-__all__ = ["properties_of", "summary"]
-
 _SKIPPED_RULE, _MISSED_SITUATION = "skipped_rule", "missed_situation"
 
 

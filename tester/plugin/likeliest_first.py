@@ -19,8 +19,6 @@ from tester.plugin.collected_test import is_lab_test
 from tester.plugin.options import SETTINGS
 from tester.plugin.run_times import Record
 
-__all__ = ["assign_seeds", "case_of", "order", "records_of", "seed_of", "test_of", "update_last_failed"]
-
 RECORDS = pytest.StashKey[Mapping[str, Record]]()
 """The stash key under which `records_of` caches its result."""
 

@@ -12,8 +12,6 @@ import pytest
 
 from tester.report.compose.log_lines import ESCAPES
 
-__all__ = ["Crash", "Longrepr", "restore_longrepr"]
-
 
 class Crash(NamedTuple):
     """The verdict and its place, which pytest's short summary shows."""

@@ -16,8 +16,6 @@ from labrpc.base.host_names import host_title
 from labrpc.wire.journal import Printed
 from tester.clusters.run import Run
 
-__all__ = ["live_printer", "printed_line", "reported_output"]
-
 
 def live_printer(config: pytest.Config) -> Callable[[Printed], None] | None:
     """Returns a callback that prints the hosts' lines immediately, or None if the options do not ask for that."""

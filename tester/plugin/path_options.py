@@ -14,8 +14,6 @@ from collections.abc import Iterable
 
 import pytest
 
-__all__ = ["expand_home", "find_settings_again"]
-
 _NAMES = ("--solution", "--journal", "--shrunk")
 _CONFIG = ("-c", "--config-file")
 

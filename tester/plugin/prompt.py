@@ -25,8 +25,6 @@ from tester.engine import interrupts
 from tester.engine.debugged_run import LeftDebugger
 from tester.plugin.pytest_internals import suspend_capture
 
-__all__ = ["LabPdb", "at_the_tests_line", "in_lab_tests", "on_terminal", "without_prompts"]
-
 _RUNNER = ("_pytest", "pluggy")
 _LAB = ("labrpc", "tester")
 

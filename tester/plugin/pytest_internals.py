@@ -12,8 +12,6 @@ from typing import Any
 import _pytest
 import pytest
 
-__all__ = ["mark_as_shown", "run_item", "suspend_capture", "tear_down", "timeout_of", "uncaptured_stderr"]
-
 
 def run_item(item: pytest.Item, nextitem: pytest.Item | None = None) -> list[pytest.TestReport]:
     """Sets `item` up, calls it and tears it down. Returns its reports without logging them. May be called repeatedly.

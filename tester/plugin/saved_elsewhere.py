@@ -6,8 +6,6 @@ from pathlib import Path
 
 import pytest
 
-__all__: list[str] = []
-
 
 def pytest_addoption(parser: pytest.Parser) -> None:
     parser.addoption("--failures-root", type=Path, help="Save failing runs below this folder.")

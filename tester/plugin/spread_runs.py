@@ -20,8 +20,6 @@ from tester.engine.nearest_code import nearest_code
 from tester.engine.worker_count import worker_count
 from tester.plugin.run_times import RUN_TIMES, avoidable_seconds
 
-__all__ = ["FEWEST_RUNS", "may_stop", "needs_terminal", "order_in_rounds", "selection_of", "spread"]
-
 FEWEST_RUNS = 10
 """Workers are started if --runs is at least this. Fewer runs usually end before the workers are ready."""
 _LEAST_S = 4.0

@@ -17,8 +17,6 @@ import pytest
 from labrpc.base.code_rules import CALLS_RETURN
 from tester.report.compose import failure_kinds
 
-__all__ = ["StuckTests"]
-
 _MOST_STUCK = 3
 
 

@@ -24,8 +24,6 @@ from tester.plugin.report import prints_reports, terminal_columns
 from tester.report.compose import failure_kinds
 from tester.report.compose.failure_kinds import FailedRun, FailureKind
 
-__all__ = ["Summary"]
-
 _OF_PYTEST = 4
 """pytest ends with its totals and up to two lines about stopping early, and then the shell prints its prompt."""
 

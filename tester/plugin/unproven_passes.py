@@ -21,8 +21,6 @@ from tester.plugin.report import failures_root
 from tester.report.saved.changed_sources import is_edited_in
 from tester.report.saved.folder import FOLDER, failure_in, folder_name
 
-__all__ = ["may_depend_on_timing", "properties_of", "warning"]
-
 _PROPERTY = "more_seeds"
 _MANY_RUNS = 50
 """A session with this many runs of each test already tries more seeds."""

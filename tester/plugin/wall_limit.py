@@ -15,8 +15,6 @@ import pytest
 from tester.engine.interrupts import limit_wall_time
 from tester.plugin.pytest_internals import timeout_of, uncaptured_stderr
 
-__all__ = ["WallLimit"]
-
 
 class WallLimit:
     def __init__(self, item: pytest.Item) -> None:

@@ -31,8 +31,6 @@ from tester.plugin.likeliest_first import seed_of, test_of
 from tester.plugin.options import SETTINGS
 from tester.plugin.report import PrintedReport, terminal_columns
 
-__all__ = ["WAITING", "Watch"]
-
 WAITING = "waiting for a file to be saved; press Ctrl-C to stop"
 """The line that follows each failure."""
 

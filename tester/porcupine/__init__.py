@@ -34,6 +34,7 @@ from tester.porcupine.evidence.linearization_info import LinearizationInfo, veri
 from tester.porcupine.model import (
     ANY_STATE,
     CheckResult,
+    Contradiction,
     Decision,
     Event,
     EventKind,
@@ -41,7 +42,6 @@ from tester.porcupine.model import (
     Foresight,
     Model,
     NondeterministicModel,
-    Operation,
     Traits,
 )
 from tester.porcupine.models.counters import counter_model
@@ -62,11 +62,12 @@ from tester.porcupine.models.ready_models import (
     string_kv_model,
 )
 from tester.porcupine.models.sets import set_model
+from tester.porcupine.models.transaction_effects import TxnInput
 from tester.porcupine.models.transactions import multi_register_model
 from tester.porcupine.models.versioned_registers import consul_model, etcd_model
-from tester.porcupine.models.versioned_transactions import TxnInput, transaction_model
-from tester.porcupine.operation_timeline import Timeline
-from tester.porcupine.search.contradiction import Contradiction, find_contradiction
+from tester.porcupine.models.versioned_transactions import transaction_model
+from tester.porcupine.operation_timeline import Operation, Timeline
+from tester.porcupine.search.contradiction import find_contradiction
 from tester.porcupine.visualize import visualize, visualize_html
 
 __all__ = [

@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-__all__ = ["HistoryError", "ModelError"]
-
 
 class HistoryError(ValueError):
     """An impossible history, for example one in which an operation returns before its call."""

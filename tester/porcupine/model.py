@@ -14,23 +14,7 @@ from collections.abc import Callable, Hashable, Iterable, Sequence
 from dataclasses import dataclass
 from typing import Any, Final, Protocol
 
-from tester.porcupine.operation_timeline import Operation, Time, Timeline
-
-__all__ = [
-    "ANY_STATE",
-    "CheckResult",
-    "Contradiction",
-    "Decision",
-    "Event",
-    "EventKind",
-    "Finding",
-    "Foresight",
-    "Model",
-    "NondeterministicModel",
-    "Operation",
-    "Time",
-    "Traits",
-]
+from tester.porcupine.operation_timeline import Operation, Timeline
 
 
 class CheckResult(enum.Enum):

@@ -11,8 +11,6 @@ from typing import Any, NoReturn, TypeVar
 
 from tester.porcupine.model import Model, NondeterministicModel
 
-__all__ = ["OutOfTime", "TimeLimit", "check_time"]
-
 _GRACE_SHARE, _LEAST_GRACE_S = 0.1, 0.05
 
 _Result = TypeVar("_Result")

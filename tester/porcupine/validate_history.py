@@ -7,9 +7,8 @@ from math import inf, isfinite
 from typing import Any
 
 from tester.porcupine.errors import HistoryError
-from tester.porcupine.model import Event, EventKind, Model, Operation
-
-__all__ = ["operations_of_events", "validate_history"]
+from tester.porcupine.model import Event, EventKind, Model
+from tester.porcupine.operation_timeline import Operation
 
 
 def validate_history(

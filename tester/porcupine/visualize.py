@@ -17,10 +17,9 @@ from typing import IO, Any, Literal, NamedTuple
 
 from tester.porcupine.evidence.explain import explanation_in_seconds
 from tester.porcupine.evidence.linearization_info import LinearizationInfo
-from tester.porcupine.model import Model, NondeterministicModel, Operation, Time
-from tester.porcupine.search.contradiction import Contradiction, find_contradiction
-
-__all__ = ["FailedTest", "history_html", "visualize", "visualize_html"]
+from tester.porcupine.model import Contradiction, Model, NondeterministicModel
+from tester.porcupine.operation_timeline import Operation, Time
+from tester.porcupine.search.contradiction import find_contradiction
 
 _MOST_PARTIALS = 200
 """The page shows at most this many partial linearizations of a partition, the longest ones. Each may be very long."""

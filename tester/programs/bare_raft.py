@@ -10,8 +10,6 @@ from labrpc.hosts.host_program import ProgramHost
 from raft import Raft
 from tester.programs.raft_controls import RaftControls
 
-__all__ = ["boot"]
-
 
 def boot(host: ProgramHost) -> RaftControls:
     host.registry.takes_strangers = True  # the log holds commands whose types belong to a service that is missing here

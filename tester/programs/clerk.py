@@ -8,8 +8,6 @@ from kvraft import Clerk, Lock
 from labrpc.hosts.host_program import ProgramHost
 from tester.programs.plain_results import plain_code, plain_tuple
 
-__all__ = ["boot"]
-
 
 class Controls:
     def __init__(self, clerk: Clerk) -> None:

@@ -6,8 +6,6 @@ from kvraft import KVServer
 from labrpc.hosts.host_program import ProgramHost
 from tester.programs.memory_usage import kept_bytes
 
-__all__ = ["boot"]
-
 
 class Controls:
     def __init__(self, server: KVServer) -> None:

@@ -4,8 +4,6 @@ from __future__ import annotations
 
 from mapreduce import Coordinator
 
-__all__ = ["build"]
-
 
 def build(files: list[str], reduces: int) -> Coordinator:
     return Coordinator(files, reduces)

@@ -4,8 +4,6 @@ from __future__ import annotations
 
 from collections.abc import Callable
 
-__all__ = ["JOBS"]
-
 
 def _each_word_once(name: str, contents: str) -> list[tuple[str, str]]:
     return [(word, "1") for word in contents.split()]

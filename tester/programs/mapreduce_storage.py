@@ -14,8 +14,6 @@ from typing import Any
 from labrpc import ClientEnd, UsageError, rpc
 from labrpc.base.public_names import known_as
 
-__all__ = ["Storage", "StorageClient"]
-
 
 class _File:
     def __init__(self, text: str, writer: str = "") -> None:

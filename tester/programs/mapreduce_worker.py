@@ -17,8 +17,6 @@ from mapreduce import Worker
 from tester.programs.mapreduce_jobs import JOBS
 from tester.programs.mapreduce_storage import StorageClient
 
-__all__ = ["WatchedWorker"]
-
 
 @known_as("ClientEnd")
 class _WatchedEnd:

@@ -19,8 +19,6 @@ from queue import Queue, SimpleQueue
 from types import BuiltinFunctionType, FunctionType, MemberDescriptorType, MethodType, ModuleType
 from typing import Any
 
-__all__ = ["kept_bytes", "largest_field"]
-
 # Sizes in bytes of an empty object, a number, a reference, and a slot in a dict or a set.
 _OBJECT, _NUMBER, _REFERENCE, _TABLE_PLACE = 48, 32, 8, 32
 

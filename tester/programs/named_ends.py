@@ -8,8 +8,6 @@ from labrpc import AsyncClientEnd, UsageError
 from labrpc.base.public_names import known_as
 from labrpc.hosts.host_program import ProgramHost
 
-__all__ = ["connector"]
-
 
 def connector(host: ProgramHost) -> Callable[[str], AsyncClientEnd]:
     """Returns the function `connect` for `host`.

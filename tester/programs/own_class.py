@@ -12,8 +12,6 @@ from labrpc import Disk, NoEffect, UsageError, decode, message
 from labrpc.hosts.host_program import ProgramHost
 from tester.programs.named_ends import connector
 
-__all__ = ["boot"]
-
 
 @message
 @dataclass(frozen=True)

@@ -7,8 +7,6 @@ import sys
 import threading
 from typing import Any
 
-__all__ = ["boot"]
-
 
 class Keyboard:
     """The script's standard input: a pipe that is never closed, and carries only the lines that the test types."""

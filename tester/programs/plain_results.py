@@ -8,8 +8,6 @@ from __future__ import annotations
 from collections.abc import Iterable
 from typing import Any
 
-__all__ = ["plain_code", "plain_tuple"]
-
 
 def plain_code(code: object) -> str | None:
     """Returns the text of a result code, such as `Err.OK`."""

@@ -11,8 +11,6 @@ from labrpc import UsageError
 from raft import ApplyMsg, Raft
 from tester.programs.plain_results import plain_tuple
 
-__all__ = ["RaftControls"]
-
 
 class RaftControls:
     """The methods that a test may call on one server.

@@ -17,8 +17,6 @@ from raft import ApplyMsg, Raft
 from tester.programs.plain_results import plain_tuple
 from tester.programs.raft_controls import RaftControls
 
-__all__ = ["boot"]
-
 
 class StartControls(RaftControls):
     def __init__(self, raft: Raft, apply_ch: queue.Queue[Any] | None = None) -> None:

@@ -8,8 +8,6 @@ from tester.programs.memory_usage import kept_bytes, largest_field
 from tester.programs.raft_controls import RaftControls
 from tester.programs.raft_tap import RaftTap
 
-__all__ = ["boot"]
-
 
 class Controls(RaftControls):
     def __init__(self, server: ReplicatedKVServer, tap: RaftTap, host: ProgramHost) -> None:

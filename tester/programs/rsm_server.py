@@ -18,8 +18,6 @@ from tester.programs.plain_results import plain_tuple
 from tester.programs.raft_controls import RaftControls
 from tester.programs.raft_tap import RaftTap
 
-__all__ = ["boot"]
-
 
 @message
 @dataclass(frozen=True)

@@ -13,8 +13,6 @@ from shardkv import Controller, DeleteArgs, FreezeArgs, InstallArgs, ShardClerk
 from tester.programs.named_ends import connector
 from tester.programs.plain_results import plain_code, plain_tuple
 
-__all__ = ["boot"]
-
 
 class ClerkControls:
     def __init__(self, clerk: ShardClerk) -> None:

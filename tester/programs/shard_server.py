@@ -7,8 +7,6 @@ from shardkv import ShardServer
 from tester.programs.raft_controls import RaftControls
 from tester.programs.raft_tap import RaftTap
 
-__all__ = ["boot"]
-
 
 def boot(host: ProgramHost) -> RaftControls:
     tap, config = RaftTap(host), host.config

@@ -14,8 +14,6 @@ from tester.programs.plain_results import plain_code
 from tester.programs.shard_client import ClerkControls, ControllerControls
 from txnkv import Transaction, TxnClerk
 
-__all__ = ["boot"]
-
 
 class TxnControls(ClerkControls):
     _clerk: TxnClerk

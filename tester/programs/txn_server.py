@@ -9,8 +9,6 @@ from tester.programs.raft_controls import RaftControls
 from tester.programs.raft_tap import RaftTap
 from txnkv import TxnServer
 
-__all__ = ["boot"]
-
 
 def boot(host: ProgramHost) -> RaftControls:
     tap, config = RaftTap(host), host.config

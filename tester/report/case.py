@@ -12,8 +12,6 @@ from tester.trace.clerk_run import ClerkRun
 from tester.trace.raft_run import RaftRun
 from tester.trace.run_elements import RAFT, Call, Message, RunTrace
 
-__all__ = ["Case"]
-
 
 class Case(RaftRun):
     """A run and its verdict. `host`, `term`, `index` and `facts` are copied from the verdict ("" or 0 if missing)."""

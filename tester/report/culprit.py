@@ -13,8 +13,6 @@ from tester.porcupine.evidence.explain import named_in
 from tester.porcupine.evidence.linearization_info import LinearizationInfo
 from tester.trace.run_elements import Call, RunTrace
 
-__all__ = ["blamed_calls"]
-
 
 def blamed_calls(trace: RunTrace, verdict: Verdict | None, info: LinearizationInfo | None = None) -> list[Call]:
     """Returns the clerks' operations that `verdict` names, the culprit first.

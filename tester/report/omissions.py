@@ -10,8 +10,6 @@ from pathlib import Path
 
 from tester.base.text import shortened
 
-__all__ = ["CODE", "STORY", "STRICT", "Omissions"]
-
 STRICT = "RAFTLAB_STRICT_REPORTS"
 """If this environment variable is set, such errors are raised. raftlab's own tests set it."""
 

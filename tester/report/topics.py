@@ -19,19 +19,6 @@ from tester.judge.log_matching import ONE_ENTRY, SAME_PREFIX, TERMS_RISE
 from tester.judge.old_verdicts import OLD
 from tester.judge.progress import APPLIED_IN_TIME, LEADER_IN_TIME, SAME_TERM
 
-__all__ = [
-    "DIVERGED",
-    "FALSE_LEADER",
-    "NO_LEADER",
-    "RIGHT_RESULT",
-    "STALLED",
-    "TOPICS",
-    "UNSPECIFIED",
-    "WRONG_RESULT",
-    "Topic",
-    "topic_of",
-]
-
 
 class Topic(NamedTuple):
     """What a report does about one rule. `topic_of` copies the attributes from `is_safety` on from the `Rule`.

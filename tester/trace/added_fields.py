@@ -14,8 +14,6 @@ from typing import Any
 from labrpc.wire.codec import Record
 from tester.trace.raft_exchanges import APPEND, INSTALL, Append
 
-__all__ = ["AddedFields", "has_cargo"]
-
 _PAPERS_FIELD = {APPEND: "entries", INSTALL: "data"}
 """method -> the field in which the paper's request carries entries or a snapshot."""
 

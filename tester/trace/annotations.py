@@ -11,8 +11,6 @@ from typing import Any, Generic, NamedTuple, TypeVar
 
 from labrpc.wire.journal import Annotated, AnnotationEnded, Booted, Stopped
 
-__all__ = ["End", "OpenAnnotations", "duration_of"]
-
 T = TypeVar("T")
 
 

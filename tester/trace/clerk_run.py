@@ -12,8 +12,6 @@ from labrpc.wire.codec import Record
 from tester.trace.payload_decoding import err_of
 from tester.trace.run_elements import Call, Message, RunTrace
 
-__all__ = ["ClerkRequest", "ClerkRun"]
-
 
 @dataclass(frozen=True, slots=True)
 class ClerkRequest:

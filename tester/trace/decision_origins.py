@@ -5,8 +5,6 @@ from __future__ import annotations
 import re
 from typing import NamedTuple
 
-__all__ = ["COMMANDS", "DecisionOrigin", "origin_of"]
-
 COMMANDS = ("start", "submit", "work")
 """Kinds of events by which the test gives commands to servers. All other kinds are faults."""
 

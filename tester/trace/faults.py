@@ -15,20 +15,6 @@ from typing import NamedTuple
 
 from labrpc.base.host_names import host_title
 
-__all__ = [
-    "FAULTS",
-    "HOLD",
-    "NOT_DRAWN",
-    "OF_CLOCKS",
-    "PAUSE",
-    "POWER_LOSS",
-    "UNRELIABLE",
-    "Blocks",
-    "Detail",
-    "Fault",
-    "fault_of",
-]
-
 
 class Blocks(StrEnum):
     """Which messages a fault stops for as long as it lasts. Reports use this to explain why a server is cut off."""

@@ -17,8 +17,6 @@ from tester.trace.packet_text import grpc_frame_of, packet_of
 from tester.trace.payload_decoding import value_of
 from tester.trace.run_elements import GRPC, Message
 
-__all__ = ["GrpcMessages"]
-
 
 class GrpcMessages:
     """Reads the gRPC traffic of one run."""

@@ -53,8 +53,6 @@ from tester.trace.run_elements import (
 from tester.trace.shard_holdings import ShardHoldings
 from tester.trace.snapshot_sources import SnapshotSources
 
-__all__ = ["Reader", "read"]
-
 
 def read(events: Iterable[Any], *, last: int | None = None, end: int = 0) -> RunTrace:
     """Reads a journal's events, which are given in order.

@@ -23,8 +23,6 @@ from tester.trace.raft_exchanges import VOTE, Append, Vote
 from tester.trace.run_elements import Message
 from tester.trace.server_trace import ServerTrace
 
-__all__ = ["KnownLogs", "Leadership", "LogEnd", "SentEntry"]
-
 _LONGEST = 1_000_000
 """The limit on log indices. A higher index is a mistake of the code under test, and is not drawn."""
 

@@ -21,22 +21,6 @@ from tester.trace.payload_decoding import member_name
 from tester.trace.raft_exchanges import APPEND, INSTALL, VOTE
 from tester.trace.run_elements import GRPC, Message
 
-__all__ = [
-    "KINDS",
-    "call_text",
-    "ending_verb",
-    "field_text",
-    "fields_beside_the_label",
-    "fields_of",
-    "kind_of",
-    "label_of",
-    "loss_text",
-    "request_text",
-    "result_text",
-    "returned_text",
-    "words",
-]
-
 KINDS = ("vote", "append", "heartbeat", "snapshot", "client", "other")
 
 _LOSSES = {

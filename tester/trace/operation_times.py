@@ -16,8 +16,6 @@ from labrpc.wire.codec import Record
 from tester.trace.payload_decoding import err_of
 from tester.trace.raft_exchanges import Append
 
-__all__ = ["PUT", "OperationTimes", "Steps"]
-
 PUT = "KV.put"
 
 _FEWEST = 10

@@ -9,8 +9,6 @@ from __future__ import annotations
 from tester.trace.raft_exchanges import is_pre_vote
 from tester.trace.run_elements import Message
 
-__all__ = ["OwnMessages"]
-
 
 class OwnMessages:
     """The methods that find an RPC return its name, or "" if there is none."""

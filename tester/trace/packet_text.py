@@ -12,8 +12,6 @@ from labrpc.wire.frames import GRPC_SEGMENT
 from labrpc.wire.grpc_frames import Frame, frame_in
 from tester.base.text import shortened
 
-__all__ = ["SOCKET", "grpc_frame_of", "is_control_packet", "packet_of", "packet_sentence", "packet_text"]
-
 SOCKET = "Socket"
 
 _MOST_READ = 4096

@@ -9,9 +9,6 @@ from msgspec import Struct
 
 from labrpc.wire.codec import CodecError, EnumRecord, Record, decode_record, decode_shared_record
 
-__all__ = ["ApplyMsg", "apply_msg", "err_of", "member_name", "message_body", "value_of"]
-
-
 _LARGE = 4096
 """Payloads of this many bytes or more go into a separate, smaller cache, to bound the memory used."""
 

@@ -14,24 +14,6 @@ from typing import Any
 from labrpc.wire.codec import Record
 from tester.trace.run_elements import Message
 
-__all__ = [
-    "APPEND",
-    "INSTALL",
-    "METHODS",
-    "PRE_VOTE_FLAGS",
-    "VOTE",
-    "Append",
-    "Exchange",
-    "Snapshot",
-    "Vote",
-    "exchange_of",
-    "is_pre_vote",
-    "pre_vote_flag",
-    "pre_vote_term",
-    "senders_term",
-    "term_of",
-]
-
 VOTE, APPEND, INSTALL = METHODS = "Raft.request_vote", "Raft.append_entries", "Raft.install_snapshot"
 
 _VOTE_FIELDS = frozenset({"term", "candidate_id", "last_log_index", "last_log_term"})

@@ -5,8 +5,6 @@ from __future__ import annotations
 from tester.trace.raft_trace import RaftTrace, TraceListener
 from tester.trace.run_elements import Message, Progress, RoleSpan, RunTrace
 
-__all__ = ["RaftHistory"]
-
 
 class RaftHistory(TraceListener):
     """Adds the roles and the progress of one group to `run_trace`. `Reader` sets the end times of the roles."""

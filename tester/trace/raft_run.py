@@ -17,8 +17,6 @@ from typing import Any, NamedTuple
 from tester.trace.raft_exchanges import Append, Vote, exchange_of
 from tester.trace.run_elements import Call, Message, Note, RoleSpan, RunTrace
 
-__all__ = ["ClaimedEntry", "Incarnation", "MessageArrival", "RaftRun"]
-
 
 @dataclass(frozen=True, slots=True)
 class Incarnation:

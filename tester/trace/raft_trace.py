@@ -37,8 +37,6 @@ from tester.trace.raft_exchanges import METHODS, Append, Vote, exchange_of, pre_
 from tester.trace.run_elements import Message
 from tester.trace.server_trace import Led, ServerTrace
 
-__all__ = ["RaftTrace", "TraceListener"]
-
 
 class TraceListener:
     """Receives the events of a trace. A subclass overrides the hooks that it needs."""

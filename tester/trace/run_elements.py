@@ -14,23 +14,6 @@ from labrpc.analysis.recording.recording import ServerState
 from tester.trace.faults import Blocks, Detail, Fault
 from tester.trace.snapshot_sources import SnapshotSource
 
-__all__ = [
-    "GRPC",
-    "LEFT_OUT",
-    "RAFT",
-    "ROLE_NAMES",
-    "STORE",
-    "Band",
-    "Call",
-    "Holding",
-    "Interval",
-    "Message",
-    "Note",
-    "Progress",
-    "RoleSpan",
-    "RunTrace",
-]
-
 RAFT, STORE = "Raft", "KV"
 """The names of the lab's RPC services. Timelines can interpret their messages."""
 

@@ -12,8 +12,6 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import NamedTuple
 
-__all__ = ["Led", "ServerTrace"]
-
 
 class Led(NamedTuple):
     """The last term that a server has led, and when it last sent something as the leader."""

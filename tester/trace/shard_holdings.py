@@ -8,8 +8,6 @@ from tester.trace.payload_decoding import err_of
 from tester.trace.run_elements import Holding, Message, RunTrace
 from tester.trace.shard_moves import DELETE, FREEZE, INSTALL, move_of
 
-__all__ = ["ShardHoldings"]
-
 _IN_ORDER = INSTALL, FREEZE, DELETE
 
 

@@ -7,8 +7,6 @@ from typing import Any, NamedTuple
 from labrpc.base.host_names import group_of
 from labrpc.wire.codec import Record
 
-__all__ = ["DELETE", "FREEZE", "INSTALL", "Move", "move_of"]
-
 FREEZE, INSTALL, DELETE = "freeze", "install", "delete"
 _KINDS = {f"KV.{kind}": kind for kind in (FREEZE, INSTALL, DELETE)}
 

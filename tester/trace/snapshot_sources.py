@@ -8,8 +8,6 @@ from typing import Any
 
 from labrpc.wire.journal import Booted
 
-__all__ = ["SnapshotSource", "SnapshotSources"]
-
 
 class SnapshotSource(Enum):
     """The values say what the server does. Only a service "takes" a snapshot, which means that it creates one."""

@@ -10,8 +10,6 @@ from typing import NamedTuple
 from tester.trace.packet_text import grpc_frame_of, packet_of
 from tester.trace.run_elements import Call, Message, RunTrace
 
-__all__ = ["answers_of_a_session", "outline_of_a_session"]
-
 _MOST_PACKETS = 3
 """Of a long request or answer, such as a file, an outline has only this many packets."""
 

@@ -9,8 +9,6 @@ import warnings
 from collections.abc import Iterable, Iterator, Mapping
 from typing import NamedTuple
 
-__all__ = ["SourceLines", "Statement", "expressions_of", "own_lines", "parsed", "statements_by_line", "statements_of"]
-
 
 class Statement(NamedTuple):
     """A statement, without the blocks inside it.

@@ -18,8 +18,6 @@ from typing import NamedTuple
 
 from radon.visitors import ComplexityVisitor
 
-__all__ = ["MARK", "functions_in", "problems"]
-
 MOST_COMPLEX = 20
 MOST_EXCEPTIONS = 5
 MARK = "# Complex on purpose: "

@@ -16,8 +16,6 @@ from pathlib import Path
 
 from labrpc.sandbox.libc import call
 
-__all__ = ["in_container", "unavailable"]
-
 ROOT = Path(__file__).parents[2]
 
 _CAPABILITIES = (0, 1, 3, 4, 5, 6, 7, 8, 10, 13, 18, 27, 29, 31)  # chown, …, sys_chroot, mknod, audit_write, setfcap

@@ -9,8 +9,6 @@ from typing import Any
 from labrpc.wire.codec import Record, encode
 from labrpc.wire.journal import Journal, Sent
 
-__all__ = ["MS", "journal_of", "sent", "written"]
-
 MS = 1_000_000
 """Nanoseconds in a millisecond."""
 

@@ -11,18 +11,6 @@ from typing import Any, NamedTuple
 
 import pytest
 
-__all__ = [
-    "HOSTILE",
-    "IN_LIGHT_AND_DARK",
-    "LAPTOP",
-    "Page",
-    "assert_loads_nothing",
-    "chart_texts",
-    "data_of",
-    "overlaps",
-    "settle",
-]
-
 HOSTILE = {
     "end of script": "</script><script>alert(1)</script>",
     "quotes": "\"'`${1}\\",

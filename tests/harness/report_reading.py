@@ -4,8 +4,6 @@ from __future__ import annotations
 
 import re
 
-__all__ = ["code_section", "fact", "flattened"]
-
 _EDGES = re.compile(r"(?m)^│ | │$")
 _FIRST_CALL = re.compile(r"(?m)^\[1\] ")
 

@@ -20,8 +20,6 @@ from tester.engine.result import Result
 from tester.engine.run_spec import RunSpec
 from tester.engine.status import Status
 
-__all__ = ["Verdict", "require_protections", "sandboxed_run"]
-
 _LONGEST = 1_000
 
 

@@ -12,8 +12,6 @@ from tester.instructor.samples import mutants
 from tester.instructor.samples.planted_changes import Planted
 from tests.harness.conftest import ROOT
 
-__all__ = ["attempt", "changed_reference", "plant", "plant_mutant"]
-
 NOT_OF_THE_LAB = ("bench", "load", "scenarios", "service")
 """These folders hold most files of kvraft/. No graded test needs them, and copying them takes as long as many a run."""
 

@@ -6,8 +6,6 @@ import time
 from collections.abc import Callable
 from typing import Any
 
-__all__ = ["eventually"]
-
 
 def eventually(condition: Callable[[], Any], seconds: float = 60.0, *, why: Callable[[], object] | None = None) -> Any:
     """Waits until `condition` returns something true, and returns that.

@@ -38,8 +38,6 @@ from tests.tools.matrix.planned_runs import PlannedRuns, key_of, keys_of_tests, 
 from tests.tools.matrix.run_missing import run_missing
 from tests.tools.program import app_of, run
 
-__all__ = ["app"]
-
 
 @dataclass(frozen=True)
 class FalseAlarmsRequest:

@@ -9,8 +9,6 @@ from tester.clusters.run import Options
 from tester.engine.attempt import Attempt, execute
 from tester.engine.run_spec import RunSpec
 
-__all__ = ["first"]
-
 T = TypeVar("T")
 
 

@@ -5,8 +5,6 @@ from __future__ import annotations
 import re
 from collections.abc import Iterable, Sequence
 
-__all__ = ["escaped", "markdown_table"]
-
 
 def escaped(text: str) -> str:
     """Escapes `text` so that Markdown shows it unchanged, even in tables."""

@@ -31,8 +31,6 @@ from tests.tools.matrix.planned_runs import PlannedRuns, key_of, keys_of_tests, 
 from tests.tools.matrix.run_missing import CONTINUES, run_missing
 from tests.tools.program import app_of, run
 
-__all__ = ["RESULTS", "app", "chosen_mutants", "describe_catch"]
-
 
 @dataclass(frozen=True)
 class MutantsRequest:

@@ -15,8 +15,6 @@ from labrpc.errors import HarnessError, UsageError
 from tester.base.terminal_encoding import replace_what_cannot_be_shown
 from tester.course.commands import say
 
-__all__ = ["app_of", "run"]
-
 
 class _PlainFlagsCommand(TyperCommand):
     def parse_args(self, ctx: Any, args: list[str]) -> list[str]:

@@ -16,8 +16,6 @@ from rich.console import Console
 from rich.style import Style
 from rich.text import Text
 
-__all__ = ["svg"]
-
 _CHARACTER = 7.8
 _LINE = 18
 _MARGIN = 12

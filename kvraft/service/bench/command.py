@@ -27,8 +27,6 @@ from kvraft.service.process.temporary_folder import data_folder
 from labrpc.base.output_paths import DASH_HELP, STDOUT, check_writable, output_path, write_output
 from labrpc.errors import UsageError
 
-__all__ = ["register"]
-
 LOCAL_NODES = 5
 
 Plain = Annotated[

@@ -16,8 +16,6 @@ import psutil
 
 from kvraft.load import Histogram
 
-__all__ = ["cpu_seconds", "fsync_times", "load_average", "machine_facts", "memory_bytes"]
-
 FSYNCS = 50
 FSYNC_BYTES = 4096
 

@@ -17,8 +17,6 @@ from kvraft.service.process import display
 from labrpc.errors import UsageError
 from labrpc.storage.files import fsync, replacing
 
-__all__ = ["compare", "console", "progress", "read_result", "result_text", "shortcomings", "show", "write_result"]
-
 PERCENTILES = (50, 95, 99, 99.9)
 
 _SPARK_SECONDS = 30

@@ -23,8 +23,6 @@ from kvraft.service.client.forks import with_fork_advice
 from kvraft.service.client.route import Route
 from kvraft.service.node.service_store import parts_of
 
-__all__ = ["Administration", "Member", "members_in"]
-
 
 class Member(NamedTuple):
     """A node of the cluster. A newly added node is not a voter until it has caught up."""

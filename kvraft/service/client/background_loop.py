@@ -16,13 +16,12 @@ import time
 from collections.abc import Callable, Coroutine
 from typing import Any, Generic, TypeVar
 
+from uvloop import new_event_loop
+
 from kvraft.service.client.calls import Unavailable
 from kvraft.service.client.forks import check_not_forked, forked_error, wait_before_fork, with_fork_advice
 from kvraft.service.client.green_threads import check_real_threads
-from kvraft.service.process.event_loop import new_event_loop
 from labrpc.errors import UsageError
-
-__all__ = ["BackgroundLoop", "Outcome", "background_loop"]
 
 T = TypeVar("T")
 

@@ -21,8 +21,6 @@ import msgspec
 from labrpc.errors import UsageError
 from labrpc.storage.files import RealFiles, fsync
 
-__all__ = ["Add", "Key", "read_backup", "writing_backup"]
-
 Key = tuple[str, str, int]
 Add = Callable[[Iterable[Key]], None]
 

@@ -6,8 +6,6 @@ from typing import Any, NamedTuple
 
 from kvraft.rpc import Err
 
-__all__ = ["MESSAGE_OVERHEAD", "Answer", "Call", "Closed", "NoRoom", "Refused", "Unavailable", "Watched"]
-
 MESSAGE_OVERHEAD = 32
 """The approximate number of bytes that an operation takes in a message, apart from its key and value."""
 

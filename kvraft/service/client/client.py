@@ -20,8 +20,6 @@ from kvraft.service.client.async_client import AsyncClient
 from kvraft.service.client.background_loop import Outcome, background_loop
 from kvraft.service.client.calls import Answer, Watched
 
-__all__ = ["Client"]
-
 
 class Client:
     """A blocking wrapper of `AsyncClient`, which threads may share. Close it, or use it in a `with` statement.

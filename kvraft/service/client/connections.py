@@ -18,8 +18,6 @@ from kvraft.service.net.channels import channel_options, is_loopback, proxy_advi
 from kvraft.service.node.settings import check_pem_files
 from labrpc.errors import UsageError
 
-__all__ = ["Connections", "credentials", "is_final", "is_over_limit", "raise_if_final", "unary"]
-
 LATE_DEADLINE_SECONDS = 1.0
 """How long past its deadline a call may last before the client ends it. In a forked child gRPC's timers may not run."""
 

@@ -36,7 +36,6 @@ from kvraft.service.node.settings import CLIENT_MESSAGE_BYTES
 if TYPE_CHECKING:
     from kvraft.service.client_metrics import ClientMetrics
 
-__all__ = ["Dispatcher"]
 
 OVER_LIMIT_SECONDS = 0.3
 """How long a client waits before its one retry, when the leader has reached its limit of clients.

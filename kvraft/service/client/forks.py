@@ -21,8 +21,6 @@ from pathlib import Path
 
 from labrpc.errors import UsageError
 
-__all__ = ["check_not_forked", "forked_error", "record_close", "record_use", "wait_before_fork", "with_fork_advice"]
-
 LONGEST_WAIT_SECONDS = 2.0
 """How long a fork waits for gRPC to end. It waits that long only if something else still uses gRPC, and only once."""
 

@@ -10,8 +10,6 @@ import sys
 
 from labrpc.errors import UsageError
 
-__all__ = ["check_real_threads"]
-
 # For each library: the module that patches Python, its function that reports a patch, and that function's argument.
 _LIBRARIES = {
     "gevent": ("gevent.monkey", "is_module_patched", "threading"),

@@ -15,8 +15,6 @@ import grpc.aio
 
 from kvraft.service.client.route import PAUSE_SECONDS
 
-__all__ = ["Neighbours", "neighbours"]
-
 TICK_SECONDS = 0.05
 
 STANDSTILL_SECONDS = 0.2

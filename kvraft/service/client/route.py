@@ -26,8 +26,6 @@ import time
 from collections.abc import Iterator, Sequence
 from typing import Any
 
-__all__ = ["ATTEMPT_SECONDS", "MOST_PATIENCE_SECONDS", "PAUSE_SECONDS", "PROBE_SECONDS", "Route"]
-
 ATTEMPT_SECONDS = 0.5
 """The shortest time for which a node may be silent. Then the client tries another node, as this one may be cut off."""
 

@@ -23,8 +23,6 @@ from kvraft.service.client.calls import Call
 from kvraft.service.client.connections import Connections
 from kvraft.service.node.settings import ADMITTED, TAKES_MEMBERS
 
-__all__ = ["Stream"]
-
 SHORT_BYTES = 4096
 """So few bytes cross even a slow link quickly."""
 

@@ -14,8 +14,6 @@ from typing import Any, TypeVar
 
 from kvraft.service.client.calls import Closed
 
-__all__ = ["Tasks"]
-
 T = TypeVar("T")
 
 CANCEL_AGAIN_SECONDS = 0.1

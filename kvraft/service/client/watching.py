@@ -17,8 +17,6 @@ from kvraft.service.client.connections import Connections, is_over_limit, raise_
 from kvraft.service.client.forks import with_fork_advice
 from kvraft.service.client.route import PAUSE_SECONDS, Route
 
-__all__ = ["watch"]
-
 log = logging.getLogger("kvraft.watch")  # if the program has not set up logging, warnings go to the standard error
 
 QUIET_SECONDS = 1.0

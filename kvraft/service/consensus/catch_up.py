@@ -11,8 +11,6 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
-__all__ = ["CATCH_UP_SECONDS", "CatchUp"]
-
 CATCH_UP_SECONDS = 5.0
 """A request to transfer leadership expires after this time, or after the longest election timeout if that is longer."""
 

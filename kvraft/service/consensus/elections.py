@@ -9,8 +9,6 @@ from collections.abc import Callable
 
 from kvraft.service.consensus.events import Listeners
 
-__all__ = ["ElectionTimer", "Leadership", "VoteDelay"]
-
 
 class ElectionTimer:
     """Calls `on_timeout` when the deadline has passed. The callback must set a new deadline.

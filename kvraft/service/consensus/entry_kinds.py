@@ -10,8 +10,6 @@ import msgspec
 
 from kvraft.service.consensus.membership import Membership
 
-__all__ = ["MEMBERSHIP", "RESTORE", "is_administrative", "membership_command", "membership_in"]
-
 _MARK = b"\xc1"
 MEMBERSHIP, RESTORE = _MARK + b"M", _MARK + b"R"
 

@@ -12,8 +12,6 @@ import logging
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from typing import Any, NamedTuple
 
-__all__ = ["Listener", "Listeners", "SaveTimes"]
-
 log = logging.getLogger("kvraft")
 
 

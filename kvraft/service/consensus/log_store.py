@@ -29,8 +29,6 @@ from labrpc.storage import wal
 from labrpc.storage.durable_log import DurableLog, checked_snapshot, snapshot_name
 from labrpc.storage.files import Files, RealFiles
 
-__all__ = ["FORMAT_TEXT", "Change", "Contents", "LogStore", "Save", "SnapshotFile"]
-
 LOG_LIMIT = 4 << 20
 """Once the log file is larger than this many bytes, a save with a snapshot begins a new file."""
 

@@ -15,8 +15,6 @@ from labrpc import message
 from raft.log import Log
 from raft.rules import majority
 
-__all__ = ["Membership", "MembershipHistory"]
-
 
 @message
 @dataclass(frozen=True)

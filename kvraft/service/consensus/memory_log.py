@@ -9,8 +9,6 @@ from labrpc.wire.codec import CodecError
 from raft.log import Log
 from raft.messages import LogEntry
 
-__all__ = ["RecordedLog"]
-
 _ENTRY_BYTES = 16
 """About how many bytes an entry takes on the disk besides its command."""
 

@@ -11,16 +11,6 @@ from kvraft.service.consensus.membership import Membership
 from labrpc import message
 from raft.messages import InstallSnapshotArgs, RequestVoteArgs
 
-__all__ = [
-    "SICK",
-    "MembersSnapshotArgs",
-    "PreVoteArgs",
-    "PreVoteReply",
-    "SuccessorVoteArgs",
-    "TimeoutNowArgs",
-    "TimeoutNowReply",
-]
-
 SICK = -2
 """A follower whose disk is sick (see node/health.py) puts this value into conflict_index of a successful reply."""
 

@@ -35,8 +35,6 @@ from labrpc import decode, encode
 from raft.messages import AppendEntriesArgs, AppendEntriesReply, InstallSnapshotArgs, LogEntry, RequestVoteArgs
 from raft.raft import MAX_BATCH, Role
 
-__all__ = ["PeerTraffic"]
-
 log = logging.getLogger("kvraft")
 
 MOST_IN_FLIGHT = 24

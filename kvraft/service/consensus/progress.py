@@ -16,8 +16,6 @@ from typing import Any, NamedTuple
 from kvraft.service.consensus.timing import LONGEST_SILENCE
 from raft.messages import AppendEntriesArgs, LogEntry
 
-__all__ = ["WINDOW", "Flight", "Progress", "State", "size_of"]
-
 WINDOW = 16
 """The most appends in flight to one peer."""
 

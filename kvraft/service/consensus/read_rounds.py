@@ -20,8 +20,6 @@ from kvraft.service.consensus.transport import Sender
 from raft.raft import Role
 from raft.rules import majority
 
-__all__ = ["Callback", "ReadRounds"]
-
 MAX_CLOCK_DRIFT = 0.05
 """By how much the speeds of two servers' clocks may differ, as a fraction. A lease ends that much earlier."""
 

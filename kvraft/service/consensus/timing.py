@@ -4,8 +4,6 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
-__all__ = ["LONGEST_SILENCE", "Timing"]
-
 LONGEST_SILENCE = 60.0
 """The upper bound, in seconds, on how long a peer may take to answer before its stream is closed."""
 

@@ -7,8 +7,6 @@ from typing import Protocol
 from kvraft.service.consensus.log_store import SnapshotFile
 from raft.messages import InstallSnapshotArgs
 
-__all__ = ["Sender"]
-
 
 class Sender(Protocol):
     """The part of a `Transport` that Raft uses: it carries requests to the peers, and brings back their replies.

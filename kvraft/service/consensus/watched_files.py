@@ -18,8 +18,6 @@ from typing import Any, NamedTuple, TypeVar
 
 from labrpc.storage.files import Files, OpenFile, RealFiles
 
-__all__ = ["Call", "DiskCalls", "WatchedFiles", "lacks_descriptors"]
-
 T = TypeVar("T")
 
 RETRY_SECONDS = 0.2

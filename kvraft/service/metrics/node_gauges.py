@@ -18,8 +18,6 @@ from kvraft.service.node.node import Node
 from labrpc.base.metrics import gauge
 from raft.raft import Role
 
-__all__ = ["SCRAPE_TIMEOUT", "NodeGauges", "NotReadable"]
-
 LOOP_SECONDS = 2.0
 """The longest time that a scrape waits for the node's event loop."""
 

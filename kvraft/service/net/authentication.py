@@ -16,9 +16,6 @@ from kvraft.service.node.seen import lost_its_directory
 from kvraft.service.node.settings import Settings
 from labrpc.errors import UsageError
 
-__all__ = ["Admission", "check_ports_are_protected", "host_of"]
-
-
 Refusal = tuple[grpc.StatusCode, str]
 
 _NOT_STARTED = grpc.StatusCode.UNAVAILABLE, "the node is reading its log"

@@ -14,8 +14,6 @@ from kvraft.service.net.streams import GONE
 from kvraft.service.net.warnings import Warnings
 from kvraft.service.node.budget import Account, Budget
 
-__all__ = ["Callers"]
-
 
 class Callers:
     """Opens budget accounts for the client calls of one server, and disconnects clients that have stalled.

@@ -6,17 +6,6 @@ import ipaddress
 import os
 from typing import Any
 
-__all__ = [
-    "MESSAGE_BYTES",
-    "PINGS",
-    "REMOVED",
-    "channel_options",
-    "is_loopback",
-    "is_wildcard",
-    "proxy_advice",
-    "tls_advice",
-]
-
 MESSAGE_BYTES = 16 << 20
 """The longest message between nodes."""
 

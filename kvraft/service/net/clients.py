@@ -26,8 +26,6 @@ from kvraft.service.node.settings import ADMITTED, TAKES_MEMBERS
 from kvraft.service.node.watches import Watch
 from labrpc.errors import UsageError
 
-__all__ = ["Clients"]
-
 CALL_BYTES = 16 << 10
 """The approximate memory that gRPC uses for one pending call."""
 

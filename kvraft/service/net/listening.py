@@ -7,8 +7,6 @@ import socket
 
 from labrpc.errors import UsageError
 
-__all__ = ["NotYet", "is_passing", "why_not"]
-
 
 class NotYet(UsageError):
     """The node cannot start now, but the same command may work later."""

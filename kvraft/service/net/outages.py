@@ -6,8 +6,6 @@ import logging
 import time
 from collections.abc import Hashable
 
-__all__ = ["Outage"]
-
 log = logging.getLogger("kvraft")
 
 LASTING_SECONDS = 3.0

@@ -5,8 +5,6 @@ from __future__ import annotations
 import asyncio
 from collections import deque
 
-__all__ = ["Pauses"]
-
 TICK_SECONDS = 0.02
 """The interval of the timer whose lateness is measured. A pause may be underestimated by up to this much."""
 

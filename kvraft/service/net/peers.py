@@ -28,8 +28,6 @@ from labrpc import decode
 from labrpc.wire.codec import CodecError
 from raft.messages import InstallSnapshotArgs
 
-__all__ = ["Peers"]
-
 
 class Peers(Listener):
     """The gRPC servicer for `kvraft.Raft`. gRPC dictates the names and arguments of its capitalized methods."""

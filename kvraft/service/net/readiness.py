@@ -17,8 +17,6 @@ from kvraft.service.node import Node
 from kvraft.service.node.service_store import RESTORING
 from raft.messages import AppendEntriesArgs
 
-__all__ = ["Readiness"]
-
 STALE_SECONDS = 2.0
 """How long a node may lag before it is stale.
 

@@ -26,8 +26,6 @@ from kvraft.service.net.pauses import Pauses
 from kvraft.service.net.peers import Peers
 from kvraft.service.node import Node
 
-__all__ = ["Server"]
-
 _KV = pb.DESCRIPTOR.services_by_name["KV"].full_name
 _RAFT = pb.DESCRIPTOR.services_by_name["Raft"].full_name
 

@@ -10,8 +10,6 @@ from typing import Any
 import grpc
 import grpc.aio
 
-__all__ = ["GONE", "Outbox", "Streams", "greet"]
-
 GONE = grpc.RpcError, asyncio.InvalidStateError, grpc.aio.UsageError, grpc.aio.InternalError
 """The exceptions that a write raises if the other side is gone."""
 

@@ -5,8 +5,6 @@ from __future__ import annotations
 import logging
 import time
 
-__all__ = ["Warnings"]
-
 log = logging.getLogger("kvraft")
 
 QUIET_SECONDS = 3600.0

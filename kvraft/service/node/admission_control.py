@@ -13,8 +13,6 @@ from kvraft.service.node.operations import Operation
 from kvraft.service.node.settings import Settings
 from raft.raft import Role
 
-__all__ = ["Intake"]
-
 _NAMES = {number: name for name, number in pb.Err.items()}
 _ANSWERS = frozenset({pb.OK, pb.NO_KEY, pb.VERSION})
 

@@ -11,8 +11,6 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 
-__all__ = ["WAIT_SECONDS", "BatchDelay"]
-
 WAIT_SECONDS = 0.012
 """The longest delay of an entry. A client counts as asking again "at once" if it does so within this time."""
 

@@ -20,8 +20,6 @@ import time
 from collections.abc import Awaitable, Callable
 from typing import Any, NamedTuple, TypeVar
 
-__all__ = ["KEY_BYTES", "Account", "Budget", "Pool", "bytes_of"]
-
 T = TypeVar("T")
 
 KEY_BYTES = 128

@@ -13,8 +13,6 @@ from typing import TypeVar
 from kvraft.service.consensus.watched_files import lacks_descriptors
 from kvraft.service.node.settings import Settings
 
-__all__ = ["explain_disk_error"]
-
 E = TypeVar("E", bound=BaseException)
 
 _MIB = 1 << 20

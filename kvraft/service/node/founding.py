@@ -21,8 +21,6 @@ from kvraft.service.node.seen import SEEN, Seen
 from labrpc import decode, encode
 from raft.messages import InstallSnapshotArgs, RequestVoteArgs, RequestVoteReply
 
-__all__ = ["Founding"]
-
 log = logging.getLogger("kvraft")
 
 

@@ -23,8 +23,6 @@ from kvraft.service.consensus.watched_files import Call, DiskCalls
 from kvraft.service.node.settings import Settings
 from raft.raft import Role
 
-__all__ = ["COMMIT", "DISK", "FOLDER", "REASONS", "Health", "Sickness"]
-
 log = logging.getLogger("kvraft")
 
 REASONS = DISK, FOLDER, COMMIT = "disk", "folder", "commit"

@@ -7,8 +7,6 @@ from typing import Any
 
 import msgspec
 
-__all__ = ["LoggedOperation", "Operation", "decode_entry", "encode_entry"]
-
 
 class Operation:
     """A get or a put of one client, until it is answered.

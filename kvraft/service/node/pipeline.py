@@ -26,8 +26,6 @@ from kvraft.service.node.settings import CLIENT_MESSAGE_BYTES
 from kvraft.service.node.table import KEYS_A_SLICE, is_full
 from labrpc.errors import UsageError
 
-__all__ = ["Pipeline"]
-
 MOST_UNANSWERED = 10_000
 """The node stops reading from a stream while more than this many of the stream's operations are unanswered."""
 

@@ -19,8 +19,6 @@ from kvraft.service.node.admission_control import Intake
 from kvraft.service.node.operations import Operation
 from kvraft.service.node.service_store import RESTORING, ServiceStore
 
-__all__ = ["READ_MODES", "SHORT_LENGTH", "Gets", "Reads", "result_of"]
-
 READ_MODES = {pb.INDEX: "index", pb.LEASE: "lease", pb.LOG: "log"}
 
 SHORT_LENGTH = 200

@@ -19,8 +19,6 @@ from kvraft.service.node.settings import Settings
 from labrpc.errors import UsageError
 from labrpc.storage.files import replace_durably
 
-__all__ = ["SEEN", "Record", "Seen", "lost_its_directory", "read_seen"]
-
 SEEN = "seen.json"
 
 

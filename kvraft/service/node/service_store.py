@@ -19,8 +19,6 @@ from labrpc import decode, encode
 from labrpc.errors import HarnessError
 from labrpc.wire.socket_messages import Splitter, frame
 
-__all__ = ["RESTORING", "Change", "ServiceStore", "Watcher", "parts_of", "piece_of"]
-
 RESTORING = "a backup is being restored; if that was interrupted, run kvraft restore again"
 
 _PROGRESS = ""

@@ -11,8 +11,6 @@ from typing import Any
 from kvraft.service.consensus.timing import Timing
 from labrpc.errors import UsageError
 
-__all__ = ["Limits", "Settings", "Tls", "check_header", "check_pem_files", "check_reads", "parse_peers", "read_token"]
-
 ADMITTED = "admitted"
 """A node puts this key into its initial metadata when it accepts a client's stream.
 

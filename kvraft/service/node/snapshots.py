@@ -22,8 +22,6 @@ from kvraft.service.node.table import View
 from labrpc.storage.wal import DiskCorruption
 from raft.messages import ApplyMsg, InstallSnapshotArgs
 
-__all__ = ["Snapshots"]
-
 log = logging.getLogger("kvraft")
 
 POSTPONED_SECONDS = 1.0

@@ -24,8 +24,6 @@ from kvraft.service.node.settings import Settings
 from labrpc.errors import UsageError
 from labrpc.storage import wal
 
-__all__ = ["StoppedNode", "read_stopped_node", "runs_already"]
-
 
 class StoppedNode(NamedTuple):
     """The contents of a stopped node's directory.

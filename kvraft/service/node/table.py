@@ -17,8 +17,6 @@ from sortedcontainers import SortedList
 
 from kvraft.service.node.budget import KEY_BYTES, Account, bytes_of
 
-__all__ = ["KEYS_A_SLICE", "NOTHING", "SLICE_BYTES", "Entry", "RangeView", "Slice", "Table", "View", "is_full"]
-
 KEYS_A_SLICE = 2000
 SLICE_BYTES = 512 << 10
 """A slice of a view holds at most `KEYS_A_SLICE` keys and this many bytes, unless a single value is larger.

@@ -16,8 +16,6 @@ from kvraft.service.node.budget import KEY_BYTES, Account, bytes_of
 from kvraft.service.node.service_store import Change, ServiceStore
 from kvraft.service.node.table import Entry, View, is_full
 
-__all__ = ["Watch", "send_backup"]
-
 
 async def _send_view(
     store: ServiceStore, view: View, account: Account, messages_of: Callable[[dict[str, Entry]], list[Any]]

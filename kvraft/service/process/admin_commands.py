@@ -31,8 +31,6 @@ from labrpc.base.output_paths import (
 )
 from labrpc.errors import UsageError
 
-__all__ = ["register"]
-
 Address = Annotated[str, typer.Argument(help="The address of the new node, as host:port.", show_default=False)]
 Id = Annotated[int, typer.Argument(min=0, help="The node's ID, as shown by kvraft member list.", show_default=False)]
 File = Annotated[Path, typer.Argument(help="The backup file to restore.", show_default=False)]

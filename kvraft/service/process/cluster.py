@@ -27,16 +27,6 @@ from kvraft.service.process.survey import Survey
 from kvraft.service.process.temporary_folder import data_folder
 from labrpc.errors import UsageError
 
-__all__ = [
-    "START_SECONDS",
-    "Cluster",
-    "last_words",
-    "node_ports",
-    "node_processes",
-    "reserved_for_metrics",
-    "run_cluster",
-]
-
 REFRESH_SECONDS = 0.5
 PLAIN_SECONDS = 2.0
 """The interval between status lines when the output is not a terminal."""

@@ -31,8 +31,6 @@ from kvraft.service.process.signals import end_with_stdin
 from kvraft.service.process.survey import Survey, named
 from labrpc.errors import UsageError
 
-__all__ = ["register"]
-
 STATUS_SECONDS = 2.0
 """The timeout of a status request."""
 

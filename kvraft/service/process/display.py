@@ -14,7 +14,6 @@ if TYPE_CHECKING:
     from rich.console import Console
     from rich.table import Table
 
-__all__ = ["ROLE_STYLES", "bar_chart", "console", "new_table", "status_lines", "status_table"]
 
 ROLE_STYLES = {"leader": "bold green", "candidate": "yellow", "follower": ""}
 

@@ -12,7 +12,6 @@ if sys.platform == "win32":  # uvloop does not support it
 else:
     from uvloop import new_event_loop
 
-__all__ = ["new_event_loop", "run"]
 
 T = TypeVar("T")
 

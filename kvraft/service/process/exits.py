@@ -10,8 +10,6 @@ from kvraft.service.client import Refused, Unavailable
 from kvraft.service.net.listening import NotYet
 from labrpc.errors import HarnessError, UsageError
 
-__all__ = ["DONE", "FAILED", "INTERRUPTED", "MISUSE", "NOT_DONE", "one_line_errors"]
-
 DONE, FAILED, MISUSE, NOT_DONE = 0, 1, 2, 3
 INTERRUPTED = 130
 

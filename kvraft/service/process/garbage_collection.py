@@ -7,8 +7,6 @@ import gc
 
 from kvraft.service.node.service_store import ServiceStore
 
-__all__ = ["exempt_from_collection"]
-
 KEYS_A_FREEZE = 10_000
 
 

@@ -12,8 +12,6 @@ from kvraft.service.node.identity import joined_with
 from kvraft.service.node.settings import Tls
 from labrpc.errors import UsageError
 
-__all__ = ["join"]
-
 log = logging.getLogger("kvraft")
 
 QUIET_SECONDS, JOIN_SECONDS = 2.0, 60.0

@@ -16,16 +16,6 @@ from kvraft.service.node.settings import parse_peers, read_token
 from kvraft.service.process.exits import one_line_errors
 from labrpc.errors import UsageError
 
-__all__ = [
-    "Access",
-    "AsJson",
-    "Nodes",
-    "Timeout",
-    "parse_election",
-    "with_access",
-    "with_fields",
-]
-
 Nodes = Annotated[
     str,
     typer.Option(

@@ -13,8 +13,6 @@ import queue
 import sys
 import threading
 
-__all__ = ["drain_stderr", "queue_stderr"]
-
 MOST_MESSAGES = 10_000
 """While this many messages are waiting, new ones are dropped."""
 

@@ -36,8 +36,6 @@ from kvraft.service.process.queued_stderr import drain_stderr, queue_stderr
 from labrpc.errors import UsageError
 from labrpc.storage.files import Files, RealFiles
 
-__all__ = ["connections_that_fit", "log_to_stderr", "serve", "serve_as_process"]
-
 log = logging.getLogger("kvraft")
 
 OWN_DESCRIPTORS = 64

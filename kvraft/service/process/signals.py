@@ -11,8 +11,6 @@ import time
 from collections.abc import Iterable, Iterator
 from typing import Any
 
-__all__ = ["end_with_stdin", "stopped_by_signals", "wait_or_kill"]
-
 
 @contextlib.contextmanager
 def stopped_by_signals(stop: threading.Event) -> Iterator[None]:

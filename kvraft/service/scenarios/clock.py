@@ -12,8 +12,6 @@ import selectors
 import time
 from typing import Any
 
-__all__ = ["SkewedClock"]
-
 _monotonic = time.monotonic
 _wall = time.time
 

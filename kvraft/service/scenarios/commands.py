@@ -33,8 +33,6 @@ from tester.load.plans import SCENARIOS
 from tester.load.report import write_report
 from tester.load.screen import Screen
 
-__all__ = ["register", "run_scenario"]
-
 HELD, BROKEN, UNDECIDED = 0, 1, 3
 
 

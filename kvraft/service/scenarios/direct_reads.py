@@ -21,8 +21,6 @@ from kvraft.service import kvraft_pb2_grpc as rpc
 from kvraft.service.net.channels import channel_options
 from kvraft.service.scenarios.recording import Recording
 
-__all__ = ["Probes"]
-
 PAUSE_SECONDS = 0.08
 TIMEOUT_SECONDS = 1.0
 RECONNECT_SECONDS = 0.2

@@ -9,8 +9,6 @@ from pathlib import Path
 
 from labrpc.storage.files import OpenFile, RealFiles
 
-__all__ = ["BadDisk", "FaultyFiles"]
-
 
 class BadDisk:
     """The current faults of a disk. One thread may change them, and any thread may read them.

@@ -16,8 +16,6 @@ from tester.load.plans import Step
 from tester.load.recoveries import Happened
 from tester.load.screen import Moment, ServerState
 
-__all__ = ["moment_of", "print_outcome", "print_plan"]
-
 REPORT_SECONDS = 0.5
 """The clients' results for one second of load may arrive this long after that second has ended."""
 

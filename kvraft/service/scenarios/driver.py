@@ -37,8 +37,6 @@ from tester.load.outcome import NO_LOST_WRITE, Outcome, Promise
 from tester.load.plans import Scenario, Step, make_plan
 from tester.load.recoveries import Happened, calm_seconds, judge_recoveries
 
-__all__ = ["Options", "Run"]
-
 START_SECONDS = 60.0
 """The nodes must elect a leader within this time."""
 

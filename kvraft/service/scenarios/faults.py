@@ -16,8 +16,6 @@ from kvraft.service.scenarios.network import CLIENTS, Network
 from kvraft.service.scenarios.nodes import Nodes
 from tester.load.plans import Step
 
-__all__ = ["FAULTS", "Fault", "World", "describe"]
-
 
 class World(Protocol):
     """The cluster into which faults are injected."""

@@ -29,8 +29,6 @@ from kvraft.service.scenarios.clock import SkewedClock
 from kvraft.service.scenarios.disk import BadDisk, FaultyFiles
 from labrpc.base.child_processes import die_with_parent
 
-__all__ = ["Surroundings", "main"]
-
 REPORT_SECONDS = 0.25
 STUTTER_SECONDS = 0.02
 

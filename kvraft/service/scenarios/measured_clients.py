@@ -12,8 +12,6 @@ from kvraft.service.client import AsyncClient
 from kvraft.service.client_metrics import ClientMetrics
 from kvraft.service.metrics_endpoint import MetricsEndpoint
 
-__all__ = ["connect"]
-
 
 def connect(addresses: Sequence[str], *, metrics_port: int, **options: Any) -> AsyncClient:
     """Returns a client whose metrics are served at `metrics_port`. This is a `connect` for `kvraft.load.run`.

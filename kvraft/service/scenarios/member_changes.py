@@ -13,8 +13,6 @@ from kvraft.service.client import Client, Member, Refused, Unavailable
 from kvraft.service.scenarios.nodes import Nodes
 from labrpc.errors import HarnessError
 
-__all__ = ["lost", "removed"]
-
 CHANGE_SECONDS = 60.0
 """How long a membership change is retried. Other faults may block it for a while."""
 

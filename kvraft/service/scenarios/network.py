@@ -20,8 +20,6 @@ from kvraft.service.process.signals import wait_or_kill
 from kvraft.service.scenarios.proxy import PLAIN, Conditions, as_json
 from labrpc.errors import HarnessError
 
-__all__ = ["CLIENTS", "Counts", "Network"]
-
 CLIENTS = "clients"
 
 

@@ -25,8 +25,6 @@ from kvraft.service.process.cluster import last_words
 from kvraft.service.process.signals import wait_or_kill
 from kvraft.service.scenarios.network import Network
 
-__all__ = ["NodeProgram", "Nodes", "Seen"]
-
 STOP_SECONDS = 15.0
 
 

@@ -26,8 +26,6 @@ from collections.abc import Iterable
 from dataclasses import asdict, dataclass
 from typing import Any
 
-__all__ = ["PLAIN", "Conditions", "Proxy"]
-
 MOST_HELD = 1 << 20
 """The proxy stops reading from a socket while more than this many of the socket's bytes wait to be forwarded."""
 

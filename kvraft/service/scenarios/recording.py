@@ -18,8 +18,6 @@ from kvraft.load import ANSWERS, Recorded
 from tester.histories.history_file import Line, header
 from tester.load.load_statistics import LoadStatistics
 
-__all__ = ["Acknowledged", "Recording"]
-
 _encode = msgspec.json.Encoder().encode
 
 

@@ -7,8 +7,6 @@ from collections.abc import Sequence
 from tester.load.outcome import Promise
 from tester.load.recoveries import Happened
 
-__all__ = ["CLIENT_SECONDS", "held_up_for", "promise_of_recovery"]
-
 CLIENT_SECONDS = 0.5
 """A client waits this long before it tries another node, so it cannot observe a faster recovery."""
 

@@ -31,8 +31,6 @@ from tester.porcupine import (
     visualize_html,
 )
 
-__all__ = ["Checked", "check"]
-
 SLICE_BYTES = 32 << 20
 """The size of one slice of the history: about 150,000 operations."""
 

@@ -16,8 +16,6 @@ from labrpc.analysis.races.shadows import KEYED, OBJECT, SEQUENCE, VIEW
 from labrpc.compiler.access_sites import IN_PLACE, INITIALIZES, MARKED
 from labrpc.virtual.host import Host
 
-__all__ = ["access_hooks"]
-
 Hooks = dict[str, Callable[..., Any]]
 
 

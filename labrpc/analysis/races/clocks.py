@@ -11,8 +11,6 @@ from __future__ import annotations
 
 from typing import Any
 
-__all__ = ["OPEN", "Clock", "Clocks", "Epoch", "ThreadClock"]
-
 OPEN = 1 << 29
 """The position of an epoch that has not ended. No clock has this bit."""
 

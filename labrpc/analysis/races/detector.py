@@ -14,8 +14,6 @@ from labrpc.machine.green_thread import GreenThread
 from labrpc.virtual.host import Host
 from labrpc.wire.races import Race
 
-__all__ = ["Detector"]
-
 
 class Detector:
     """Finds the data races of one host. Messages create no order: any two requests may arrive at the same time."""

@@ -12,8 +12,6 @@ from labrpc.machine import diagnosis
 from labrpc.virtual.host import Host
 from labrpc.wire.races import Access, Caller, Race
 
-__all__ = ["Findings"]
-
 _MOST_RACES = 200
 _MOST_CALLERS = 12
 _COMPREHENSIONS = "<listcomp>", "<dictcomp>", "<setcomp>", "<genexpr>"

@@ -11,8 +11,6 @@ from labrpc.analysis.races.memory import Memory
 from labrpc.analysis.races.places import READ_ALL, READ_ITEM, READ_SIZE, RESIZE, WRITE_ALL, WRITE_ITEM
 from labrpc.analysis.races.shadows import KEYED, OBJECT, SEQUENCE, VIEW
 
-__all__ = ["LibraryCalls"]
-
 _CHANGING = frozenset({
     "__delitem__", "__iadd__", "__setitem__", "append", "appendleft", "clear", "difference_update", "extend",
     "extendleft", "frombytes", "fromlist", "insert", "intersection_update", "move_to_end", "pop", "popitem", "popleft",

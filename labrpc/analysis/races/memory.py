@@ -25,8 +25,6 @@ from labrpc.analysis.races.shadows import KEYED, OBJECT, SEQUENCE, VIEW, Kinds, 
 from labrpc.compiler.access_sites import CLEARS, INITIALIZES, MARKED, SETS
 from labrpc.virtual.host import Host
 
-__all__ = ["BORN", "CLOCK", "Memory"]
-
 CONTENTS, CLOCK, BORN, WHOLE, SOURCES = range(5)
 """The keys of an object's shadow (see `Shadows`), apart from attribute names.
 

@@ -6,21 +6,6 @@ from typing import Any
 
 from labrpc.analysis.races.clocks import Clock, Epoch, ThreadClock
 
-__all__ = [
-    "CONFLICTS",
-    "MOST_RECORDS",
-    "READ_ALL",
-    "READ_ITEM",
-    "READ_SIZE",
-    "RESIZE",
-    "WRITE_ALL",
-    "WRITE_ITEM",
-    "Contents",
-    "Place",
-    "Record",
-    "pruned",
-]
-
 Record = tuple[Epoch, Any, tuple[object, ...], Any]
 """An access: its epoch, its `Site` as a plain tuple, the locks that were held, and its callers if they are known."""
 

@@ -8,8 +8,6 @@ from msgspec.structs import replace
 
 from labrpc.wire.races import Access, Race
 
-__all__ = ["Access", "Race", "distinct"]
-
 Function = tuple[str, str]
 
 

@@ -17,8 +17,6 @@ from collections.abc import Callable
 from types import FunctionType, MappingProxyType, MemberDescriptorType
 from typing import Any
 
-__all__ = ["FROZEN", "KEYED", "OBJECT", "PLAIN", "SEQUENCE", "VIEW", "Kinds", "Shadows", "class_with", "is_computed"]
-
 PLAIN, FROZEN, OBJECT, VIEW, SEQUENCE, KEYED = range(6)
 """The kinds of values. A `FROZEN` value is immutable but may hold mutable ones. A `VIEW` reads a container."""
 

@@ -24,8 +24,6 @@ from labrpc.wire import frames
 from labrpc.wire.journal import Sent, Stopped
 from labrpc.wire.socket_messages import receive, send
 
-__all__ = ["BeginEffect", "Collect", "Create", "End", "EndEffect", "Export", "NoteEvent", "Order", "TakeStep", "serve"]
-
 
 class _Order(msgspec.Struct, array_like=True, tag=True):
     """Orders name hosts and effects by number. Both processes count them from 0, in the order of their creation."""

@@ -27,8 +27,6 @@ from labrpc.virtual.untrusted_child import Claims, harmless
 from labrpc.wire import frames
 from labrpc.wire.journal import Stopped
 
-__all__ = ["ChildRecorder"]
-
 _encode = msgspec.msgpack.Encoder().encode
 _decode_answer = msgspec.msgpack.Decoder(tuple[Step, float]).decode
 _LONGEST_CAUSE = 200

@@ -20,8 +20,6 @@ from typing import Any
 from labrpc.analysis.recording.plain_values import MAPPING, OBJECT, PLAIN, SEQUENCE, SET, TOOL, PlainValues
 from labrpc.analysis.recording.recording import ListEdit
 
-__all__ = ["Fields"]
-
 _DEEPEST = 8
 _MOST_ITEMS = 3
 _GONE: Any = object()

@@ -11,8 +11,6 @@ from labrpc.wire.frames import GRPC_SEGMENT
 from labrpc.wire.grpc_frames import FrameKey, frame_in
 from labrpc.wire.journal import Sent
 
-__all__ = ["GrpcArrivals", "GrpcOrigins", "is_socket_data"]
-
 _MOST_ARRIVALS = 1024
 
 

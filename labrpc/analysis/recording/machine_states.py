@@ -19,8 +19,6 @@ from labrpc.analysis.recording.state_copies import State, StateCopier
 from labrpc.base.host_names import group_of
 from labrpc.virtual.host import Host
 
-__all__ = ["MachineState", "MachineStates", "MachineTap"]
-
 _METHODS = "do_op", "snapshot", "restore"
 _WORK_PER_COMMAND = 128
 """How many mutable objects may be copied per command, on average.

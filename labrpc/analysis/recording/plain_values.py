@@ -11,8 +11,6 @@ from typing import Any
 
 from labrpc.wire.protobuf_values import fields_of, is_protobuf_list, is_protobuf_message
 
-__all__ = ["MAPPING", "OBJECT", "PLAIN", "SEQUENCE", "SET", "TOOL", "PlainValues"]
-
 PLAIN, SEQUENCE, MAPPING, SET, OBJECT, TOOL = range(6)
 """Kinds of values. A tool is anything that is not data, such as a lock, a thread, a queue or a function."""
 

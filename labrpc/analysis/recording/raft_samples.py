@@ -18,8 +18,6 @@ from typing import Any, NamedTuple
 from labrpc.analysis.recording.plain_values import MAPPING, OBJECT, PLAIN, SEQUENCE, PlainValues
 from labrpc.wire.codec import encode
 
-__all__ = ["Anchor", "EntryList", "RaftSampler", "Sample", "Scalar", "role_named"]
-
 Scalar = int | str | None
 
 _SCALARS = frozenset({bool, int, str, type(None)})

@@ -7,8 +7,6 @@ from typing import Literal
 
 from msgspec import Struct
 
-__all__ = ["NOT_LEADER", "Change", "ListEdit", "Log", "Origin", "Recording", "ServerState", "Variable"]
-
 NOT_LEADER = "N"
 """The role of a follower or a candidate, in a design that only records whether it is the leader."""
 

@@ -8,8 +8,6 @@ from typing import NamedTuple
 from labrpc.analysis.recording.recording import Origin
 from labrpc.analysis.recording.state_copies import State
 
-__all__ = ["Restart", "SavedState", "SavedStates"]
-
 _MOST_SAVES = 32
 """The number of saves kept for each host. A server always restarts from a recent save."""
 

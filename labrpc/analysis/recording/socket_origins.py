@@ -7,8 +7,6 @@ from collections import defaultdict, deque
 from labrpc.analysis.recording.recording import Origin
 from labrpc.wire.frames import Consumed, Packet
 
-__all__ = ["SocketOrigins"]
-
 
 class SocketOrigins:
     """Matches the socket reads of one run to their writes.

@@ -9,8 +9,6 @@ from typing import Any
 
 from labrpc.analysis.recording.plain_values import MAPPING, OBJECT, PLAIN, SEQUENCE, SET, TOOL, PlainValues
 
-__all__ = ["NOT_COMPARED", "Instance", "State", "StateCopier", "is_a"]
-
 State = dict[str, Any]
 """Field values by field name, such as `Raft.current_term`; see `Fields`."""
 

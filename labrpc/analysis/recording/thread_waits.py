@@ -13,8 +13,6 @@ from labrpc.machine.green_thread import SLEEPS, STALLED, GreenThread
 from labrpc.machine.thread_states import site_of
 from labrpc.virtual.host import Host
 
-__all__ = ["ThreadWaits", "Wait"]
-
 
 class Wait(NamedTuple):
     """The state of a thread or a task at the end of the recording.

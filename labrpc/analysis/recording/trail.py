@@ -8,8 +8,6 @@ from msgspec import Struct
 
 from labrpc.analysis.recording.recording import Origin
 
-__all__ = ["MADE", "Handed", "Received", "Seen", "Trail", "Turn", "Woke", "Yielded"]
-
 MADE = "<made>"
 """The key of the write that creates an object."""
 

@@ -33,8 +33,6 @@ from labrpc.virtual.recursion_limit import deeper
 from labrpc.virtual.step_machine import Step
 from labrpc.wire import frames
 
-__all__ = ["Break", "DebuggedMachines", "Debugger", "Terminal", "check_line"]
-
 _LEVELS = 2
 """How many stack frames the debugger adds below the code under test."""
 

@@ -7,8 +7,6 @@ import signal
 import threading
 from typing import Any
 
-__all__ = ["Prompt"]
-
 
 class Prompt(pdb.Pdb):
     """A pdb that handles Ctrl-C only while its prompt is open."""

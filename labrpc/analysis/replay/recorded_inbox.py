@@ -27,22 +27,6 @@ from labrpc.virtual import interpreter_state, recursion_limit
 from labrpc.virtual.step_machine import Step, StepMachine, StepMachines
 from labrpc.wire import frames, socket_messages
 
-__all__ = [
-    "FORMAT",
-    "VERSION",
-    "Born",
-    "Difference",
-    "Ended",
-    "Inbox",
-    "InboxHead",
-    "Lived",
-    "RecordingMachines",
-    "Stepped",
-    "replay_alone",
-    "size_of",
-    "this_python",
-]
-
 FORMAT = "raftlab-inbox"
 VERSION = 1
 

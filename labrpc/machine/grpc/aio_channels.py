@@ -14,22 +14,6 @@ from labrpc.machine.grpc.settings import GivenOptions
 from labrpc.machine.kernel import current_host
 from labrpc.wire.grpc_frames import Code, Status
 
-__all__ = [
-    "AbortError",
-    "AioCall",
-    "AioChannel",
-    "AioRpcStatus",
-    "BaseError",
-    "InternalError",
-    "LoopEvents",
-    "UsageError",
-    "get_working_loop",
-    "host_asyncio",
-    "perform",
-    "refuse_stream",
-    "schedule_coro_threadsafe",
-]
-
 
 class BaseError(Exception):
     """The base class of the exceptions of `grpc.aio`."""

@@ -17,8 +17,6 @@ from labrpc.machine.grpc.settings import GivenOptions, Options
 from labrpc.machine.kernel import current_host
 from labrpc.wire.grpc_frames import Code
 
-__all__ = ["AioServer"]
-
 
 class _HandlerCallDetails(NamedTuple):
     method: str

@@ -19,8 +19,6 @@ from labrpc.wire.codec import CodecError, Record, decode_record, encode
 from labrpc.wire.grpc_frames import Code, Frame, Pairs, Status
 from labrpc.wire.protobuf_values import is_protobuf_message, record_of
 
-__all__ = ["Call", "ClientCall", "ServerCall"]
-
 _WINDOW = 4 << 20
 """A sender waits while the other end has more than this many unread bytes of the call. gRPC begins with this window."""
 _LEAST_SIZE = 1 << 10

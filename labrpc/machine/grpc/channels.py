@@ -25,8 +25,6 @@ from labrpc.machine.sockets.stack import ANY, LOOPBACK
 from labrpc.storage.file_system.constants import O_NONBLOCK
 from labrpc.wire.grpc_frames import Code, Frame
 
-__all__ = ["Batches", "Channel", "ConnectivityState"]
-
 Batches = Sequence[tuple[Sequence[ops.Operation], object]]
 """The first batches of a call's operations, each with its tag."""
 

@@ -15,8 +15,6 @@ from labrpc.wire.frames import GRPC_SEGMENT
 from labrpc.wire.grpc_frames import Code, Frame, decode_frame, segment_of
 from labrpc.wire.socket_messages import Splitter
 
-__all__ = ["Connection"]
-
 
 class _Call(Protocol):
     def receive(self, frame: Frame) -> None: ...

@@ -14,8 +14,6 @@ from labrpc.machine.sockets.stack import stack_of
 from labrpc.machine.virtual_stdlib.time import HostTime
 from labrpc.wire.grpc_frames import NOTE_TAG
 
-__all__ = ["Core", "Timer", "current_core", "refuse"]
-
 _FIXED_STEPS, _BYTES_PER_STEP = 20, 100
 """The CPU time of a batch of operations or of a read, in preemption points."""
 _QUIET_NS = 1_000_000_000

@@ -10,11 +10,8 @@ from labrpc.machine.grpc import aio_channels, operations
 from labrpc.machine.grpc.aio_servers import AioServer
 from labrpc.machine.grpc.channels import Channel, ConnectivityState
 from labrpc.machine.grpc.core import refuse
-from labrpc.machine.grpc.python_layer import adapt, import_generated
 from labrpc.machine.grpc.servers import Server
 from labrpc.wire.grpc_frames import Code
-
-__all__ = ["adapt", "import_generated", "module_for"]
 
 _DO_NOTHING = """
     auth_context block_if_fork_in_progress build_census_context channel_credentials_insecure

@@ -13,8 +13,6 @@ from labrpc.machine.grpc.core import refuse
 from labrpc.machine.grpc.operations import Incoming, Outgoing
 from labrpc.machine.kernel import current_host
 
-__all__ = ["adapt", "deserialized", "import_generated", "reply_serializer", "serialized", "warn_of"]
-
 Converter = Callable[[Any], Any] | None
 
 

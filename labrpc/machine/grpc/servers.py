@@ -17,8 +17,6 @@ from labrpc.machine.sockets.open_sockets import StreamSocket
 from labrpc.machine.sockets.stack import ANY
 from labrpc.wire.grpc_frames import Code, Frame, Status
 
-__all__ = ["Listener", "Server"]
-
 _NO_DEADLINE = float(2**63 - 1)
 
 

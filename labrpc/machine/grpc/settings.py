@@ -11,8 +11,6 @@ from labrpc.machine.grpc.operations import text_of
 from labrpc.machine.kernel import current_host
 from labrpc.machine.sockets.endpoints import Address
 
-__all__ = ["GivenOptions", "Options", "address_of"]
-
 GivenOptions = Iterable[tuple[str | bytes, object]] | None
 
 _NUMBERS = {

@@ -16,8 +16,6 @@ from labrpc.base import context
 from labrpc.machine.libraries.refused import ADVICE, refusal
 from labrpc.machine.stdlib import files
 
-__all__ = ["complete", "confine_finalizers", "ignore_errors_of_garbage", "replacement"]
-
 _SYS_NAMES = """
     _getframemodulename _xoptions abiflags base_exec_prefix base_prefix displayhook dont_write_bytecode exec_prefix
     executable platlibdir prefix pycache_prefix unraisablehook

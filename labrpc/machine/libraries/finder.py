@@ -18,8 +18,6 @@ from labrpc.machine.host_modules import adapt_package
 from labrpc.machine.libraries import adapted, grpcio, protobuf_fields, real_machine, refused
 from labrpc.machine.libraries.quiet_refusals import QuietRefusals
 
-__all__ = ["Libraries"]
-
 _OF_THE_LAB = ("labrpc", "raftlab", "tester")
 _SHARED = {
     *ALLOWED,

@@ -14,8 +14,6 @@ from typing import Any
 
 from labrpc.machine.libraries import refused
 
-__all__ = ["NEWEST_TESTED", "OLDEST_TESTED", "complete", "replacement"]
-
 OLDEST_TESTED, NEWEST_TESTED = "1.49.1", "1.86.1"
 
 _NATIVE = "grpc._cython.cygrpc"

@@ -11,8 +11,6 @@ from functools import partialmethod
 from types import ModuleType
 from typing import Any
 
-__all__ = ["complete"]
-
 _Method = Callable[..., Any]
 
 

@@ -12,8 +12,6 @@ from collections.abc import Iterator
 from types import CodeType, FrameType
 from typing import Any, NamedTuple
 
-__all__ = ["Caller", "QuietRefusals", "caller_on"]
-
 _OF_MISSING_CODE = (
     AttributeError,
     Exception,

@@ -14,8 +14,6 @@ from labrpc.base import context
 from labrpc.base.project import is_installed
 from labrpc.errors import UsageError
 
-__all__ = ["is_library", "watch"]
-
 _ACTIONS = {
     event: action
     for action, events in {

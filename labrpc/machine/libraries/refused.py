@@ -11,8 +11,6 @@ from labrpc.errors import UsageError
 from labrpc.machine.libraries.quiet_refusals import caller_on
 from labrpc.machine.stdlib.terminal_commands import clearing_result
 
-__all__ = ["ABSENT", "ADVICE", "LOWEST", "inert", "refusal"]
-
 ABSENT = {
     "_elementtree",
     "_overlapped",

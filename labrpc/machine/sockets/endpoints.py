@@ -11,8 +11,6 @@ from labrpc.machine.green_thread import GreenThread
 from labrpc.machine.kernel import Kernel
 from labrpc.storage.file_system.descriptors import POLLIN, POLLOUT, failure
 
-__all__ = ["BUFFER", "POLLERR", "POLLHUP", "Address", "Channel", "Endpoint", "ListeningPort", "Mailbox"]
-
 Address = tuple[str, int]
 
 POLLERR, POLLHUP = 8, 16

@@ -11,8 +11,6 @@ from labrpc.machine.sockets.stack import Stack, Waitable, stack_of
 from labrpc.storage.file_system.descriptors import POLLIN, POLLOUT, Description, failure, fileno
 from labrpc.storage.file_system.open_files import FileDescription
 
-__all__ = ["epoll_namespace"]
-
 EPOLLIN, EPOLLPRI, EPOLLOUT, EPOLLERR, EPOLLHUP = POLLIN, 2, POLLOUT, POLLERR, POLLHUP
 EPOLLONESHOT, EPOLLET, EPOLL_CLOEXEC = 1 << 30, 1 << 31, 1 << 19
 

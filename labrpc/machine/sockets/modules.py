@@ -16,14 +16,12 @@ from labrpc.machine.kernel import Kernel
 from labrpc.machine.sockets.endpoints import POLLERR, POLLHUP
 from labrpc.machine.sockets.epoll import epoll_namespace
 from labrpc.machine.sockets.open_sockets import MSG_DONTWAIT
-from labrpc.machine.sockets.pipes import PIPE_BUF, pipe
+from labrpc.machine.sockets.pipes import PIPE_BUF
 from labrpc.machine.sockets.socket_class import checked_timeout, socket, socketpair
 from labrpc.machine.sockets.stack import ANY, Waitable, stack_of
 from labrpc.machine.stdlib.files import on_host
 from labrpc.machine.stdlib.network import socket_constants
 from labrpc.storage.file_system.descriptors import POLLIN, POLLOUT, failure
-
-__all__ = ["lowest_namespace", "pipe", "select_namespace", "socket_namespace"]
 
 POLLPRI, POLLNVAL = 2, 32
 _SELECTED = POLLIN | POLLHUP | POLLERR | POLLNVAL, POLLOUT | POLLERR | POLLNVAL, POLLPRI | POLLNVAL

@@ -14,8 +14,6 @@ from labrpc.machine.sockets.stack import ANY, Stack, Waitable
 from labrpc.storage.file_system.constants import O_NONBLOCK
 from labrpc.storage.file_system.descriptors import failure
 
-__all__ = ["AF_UNIX", "MSG_DONTWAIT", "DatagramSocket", "OpenSocket", "StreamSocket"]
-
 AF_UNIX = getattr(real, "AF_UNIX", 1)
 MSG_DONTWAIT = int(getattr(real, "MSG_DONTWAIT", 0x40))
 _OOB, _PEEK, _WAITALL = map(int, (real.MSG_OOB, real.MSG_PEEK, real.MSG_WAITALL))  # the operators of enums are slow

@@ -10,8 +10,6 @@ from labrpc.machine.sockets.stack import Stack, Waitable, stack_of
 from labrpc.storage.file_system.constants import O_NONBLOCK, O_RDONLY, O_WRONLY
 from labrpc.storage.file_system.descriptors import POLLIN, POLLOUT, failure
 
-__all__ = ["PIPE_BUF", "pipe"]
-
 PIPE_BUF = 4096
 """A write of up to this many bytes is never split."""
 _CAPACITY = 65_536

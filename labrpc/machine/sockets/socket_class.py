@@ -21,8 +21,6 @@ from labrpc.machine.sockets.stack import ANY, LOOPBACK, Stack, stack_of
 from labrpc.machine.virtual_stdlib.wait_queues import TIMEOUT_MAX
 from labrpc.storage.file_system.descriptors import Descriptors, failure
 
-__all__ = ["checked_timeout", "socket", "socketpair"]
-
 _SOCK_NONBLOCK = getattr(real, "SOCK_NONBLOCK", 0)
 _KIND = 0xF
 _RETRY_S = 0.01

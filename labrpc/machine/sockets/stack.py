@@ -22,8 +22,6 @@ from labrpc.machine.virtual_stdlib.wait_queues import deadline_after
 from labrpc.storage.file_system.descriptors import Description, Descriptors, failure
 from labrpc.wire.frames import Consumed, Packet
 
-__all__ = ["ANY", "LOOPBACK", "Stack", "Waitable", "stack_of"]
-
 T = TypeVar("T")
 
 ANY, LOOPBACK = "0.0.0.0", "127.0.0.1"

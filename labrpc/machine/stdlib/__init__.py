@@ -33,8 +33,6 @@ from labrpc.machine.stdlib import (
     sqlite,
 )
 
-__all__ = ["Fill", "Modules", "overlay"]
-
 Modules = MutableMapping[str, ModuleType]
 """A host's modules by full name: its `sys.modules`."""
 

@@ -10,8 +10,6 @@ from typing import Any
 
 from labrpc.machine.host_interface import CodeHost
 
-__all__ = ["builtins_for", "pdb_namespace"]
-
 
 def builtins_for(host: CodeHost) -> dict[str, object]:
 

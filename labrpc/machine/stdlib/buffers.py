@@ -13,8 +13,6 @@ from typing import Any
 
 from labrpc.base import context
 
-__all__ = ["BUFFERS", "refuse_pickling"]
-
 _READS = ("peek", "read", "read1", "readinto", "readinto1", "readline", "close")
 _WRITES = ("flush", "seek", "truncate", "write", "close")
 

@@ -9,8 +9,6 @@ from labrpc.machine.stdlib.files import current_folder, on_host
 from labrpc.storage.file_system.constants import O_APPEND, O_NONBLOCK
 from labrpc.storage.file_system.descriptors import failure, fileno, natural
 
-__all__ = ["namespace"]
-
 LOCK_SH, LOCK_EX, LOCK_NB, LOCK_UN = 1, 2, 4, 8
 F_GETFD, F_SETFD, F_GETFL, F_SETFL, F_SETLK, F_SETLKW = 1, 2, 3, 4, 6, 7
 F_DUPFD, F_DUPFD_CLOEXEC = 0, 1030

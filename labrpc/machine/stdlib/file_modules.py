@@ -27,16 +27,6 @@ from labrpc.machine.stdlib.buffers import BUFFERS
 from labrpc.storage.file_system import constants
 from labrpc.storage.file_system.folder import SYSTEM_CALLS, DirEntry
 
-__all__ = [
-    "dbm_namespace",
-    "io_namespace",
-    "namespace",
-    "path_namespace",
-    "shelve_namespace",
-    "tempfile_namespace",
-    "warm",
-]
-
 _EXECUTED = ("bz2", "configparser", "dbm.dumb", "genericpath", "glob", "lzma", "os", "pathlib", "posixpath", "shutil")
 _MISSING = ("_winapi", "fcntl", "nt", "tarfile", "zipfile")
 """Modules that would reach the real system. Importing one from a module in `_EXECUTED` fails."""

@@ -32,10 +32,9 @@ from labrpc.storage.file_system.constants import (
     O_TRUNC,
     O_WRONLY,
 )
+from labrpc.storage.file_system.descriptors import failure
 from labrpc.storage.file_system.folder import Folder
-from labrpc.storage.file_system.open_files import FileDescription, failure
-
-__all__ = ["FileIO", "current_folder", "is_collecting", "is_running", "on_host", "open"]
+from labrpc.storage.file_system.open_files import FileDescription
 
 _BUFFER_SIZE = 8192
 """A fixed size, because Python's default differs between versions."""

@@ -10,8 +10,6 @@ from collections.abc import Callable
 from types import ModuleType
 from typing import Any
 
-__all__ = ["UNRETRIEVED", "annotate_exceptions"]
-
 UNRETRIEVED = "exception in a task"
 """The tag of these annotations."""
 

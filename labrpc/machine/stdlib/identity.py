@@ -8,8 +8,6 @@ from typing import Any
 
 from labrpc.base import context
 
-__all__ = ["GRP", "POSIX", "PWD"]
-
 _FIXED = {"HOME": "/", "LANG": "C.UTF-8", "LOGNAME": "root", "PATH": "/usr/bin:/bin", "USER": "root"}
 _SYSCONF = {
     "SC_CLK_TCK": 100,

@@ -14,11 +14,9 @@ import weakref
 from typing import Any
 
 from labrpc.machine.stdlib.files import current_folder, is_running, on_host
-from labrpc.storage.file_system.open_files import failure
+from labrpc.storage.file_system.descriptors import failure
 from labrpc.storage.file_system.server_disk import SECTOR
 from labrpc.storage.file_system.tree import Inode
-
-__all__ = ["namespace"]
 
 ACCESS_DEFAULT, ACCESS_READ, ACCESS_WRITE, ACCESS_COPY = range(4)
 PROT_READ, PROT_WRITE = 1, 2

@@ -14,8 +14,6 @@ from labrpc.machine.deterministic_builtins import OrderedSet
 from labrpc.machine.host_interface import CodeHost
 from labrpc.machine.stdlib.futures import annotate_exceptions
 
-__all__ = ["AFTER_IMPORT", "refusing", "socket_constants", "subprocess_namespace"]
-
 _PURE = """
     AddressFamily AddressInfo MsgFlag SocketIO SocketKind _GLOBAL_DEFAULT_TIMEOUT error gaierror herror htonl htons
     inet_aton inet_ntoa inet_ntop inet_pton ntohl ntohs timeout

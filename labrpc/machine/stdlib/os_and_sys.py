@@ -17,8 +17,6 @@ from labrpc.machine.stdlib.printing import stderr, stdin, stdout
 from labrpc.machine.stdlib.terminal_commands import clearing_result
 from labrpc.storage.file_system.descriptors import failure
 
-__all__ = ["NOT_SIMULATED", "OF_THE_PROCESS", "advising", "os_namespace", "sys_namespace"]
-
 NOT_SIMULATED = "it is not simulated; do without it in the test"
 OF_THE_PROCESS = "it belongs to the whole process, not to one server; do without it in the test"
 _USE_THREADS = "a server is one process; use threading"

@@ -13,8 +13,6 @@ from typing import Any
 from labrpc.base import python_internals
 from labrpc.machine.host_interface import CodeHost, current_host
 
-__all__ = ["namespace"]
-
 _PROTOCOL = 4
 """The default protocol on hosts. It is fixed so that runs are the same on every version of Python."""
 

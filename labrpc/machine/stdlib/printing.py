@@ -15,8 +15,6 @@ from labrpc.machine.host_interface import CodeHost, current_host
 from labrpc.machine.stdlib.buffers import BUFFERS
 from labrpc.machine.stdlib.files import is_running, on_host
 
-__all__ = ["builtins_for", "stderr", "stdin", "stdout", "traceback_namespace"]
-
 _NAMES = ("stdin", "stdout", "stderr")
 _read, _write = map(on_host, ("read", "write"))
 

@@ -22,8 +22,6 @@ from labrpc.base.context import HostEnded
 from labrpc.errors import UsageError
 from labrpc.sandbox import audit_hook
 
-__all__ = ["namespace"]
-
 _OPTIONS = "timeout", "detect_types", "isolation_level", "check_same_thread", "factory", "cached_statements", "uri"
 _SPECIAL = "__enter__", "__exit__", "__next__", "__len__", "__getitem__", "__setitem__"
 _POLL_INSTRUCTIONS = 1_000_000

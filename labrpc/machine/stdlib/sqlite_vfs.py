@@ -23,8 +23,6 @@ from labrpc.base import context
 from labrpc.machine.stdlib.files import is_running
 from labrpc.storage.file_system.constants import O_CREAT, O_RDONLY, O_RDWR
 
-__all__ = ["Vfs"]
-
 _library = ctypes.CDLL("sqlite3.dll" if sys.platform == "win32" else getattr(_sqlite3, "__file__", None))
 _library.sqlite3_vfs_find.restype = c_void_p
 

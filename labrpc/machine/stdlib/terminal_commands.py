@@ -9,8 +9,6 @@ import subprocess
 from collections.abc import Callable
 from typing import Any
 
-__all__ = ["clearing_result"]
-
 _CLEARS = re.compile(
     r"""(/usr)?(/bin/)?(
         clear(\s+-x)? | cls | reset | tput\s+(clear|reset) | cmd\s+/c\s+cls

@@ -13,8 +13,6 @@ from typing import Any
 from labrpc.base import context
 from labrpc.machine.stdlib.files import is_collecting
 
-__all__ = ["GeneratorHooks"]
-
 _Hooks = namedtuple("_Hooks", "firstiter finalizer", defaults=(None, None))
 
 

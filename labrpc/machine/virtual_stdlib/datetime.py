@@ -15,7 +15,6 @@ from labrpc.machine.virtual_stdlib.time import EPOCH_NS
 if TYPE_CHECKING:
     from typing import Self
 
-__all__ = ["date", "datetime", "namespace"]
 
 _EPOCH = real.datetime(1970, 1, 1)
 

@@ -7,8 +7,6 @@ from typing import Any
 
 from labrpc.machine.kernel import Kernel, current_host
 
-__all__ = ["local"]
-
 _get = object.__getattribute__
 _set = object.__setattr__
 

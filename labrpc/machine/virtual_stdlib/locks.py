@@ -28,8 +28,6 @@ from labrpc.machine.virtual_stdlib.wait_queues import (
     notify,
 )
 
-__all__ = ["Condition", "Lock", "RLock"]
-
 T = TypeVar("T")
 
 _OUTSIDE = GreenThread(0, "outside the host's threads")

@@ -16,16 +16,6 @@ from typing import Any
 from labrpc.machine.kernel import Kernel, current_host
 from labrpc.machine.virtual_stdlib.time import EPOCH_NS
 
-__all__ = [
-    "Random",
-    "SystemRandom",
-    "random_bits",
-    "random_bytes",
-    "random_namespace",
-    "secrets_namespace",
-    "uuid_namespace",
-]
-
 _DEFAULT_TOKEN_BYTES = 32
 _SEED_BITS = 256
 

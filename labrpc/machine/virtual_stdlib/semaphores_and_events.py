@@ -9,8 +9,6 @@ from threading import BrokenBarrierError
 from labrpc.machine.virtual_stdlib.locks import Condition, Lock
 from labrpc.machine.virtual_stdlib.wait_queues import NumberedObject, Waiter, deadline_after, notify, wait_in
 
-__all__ = ["Barrier", "BoundedSemaphore", "BrokenBarrierError", "Event", "Semaphore"]
-
 
 class Semaphore(NumberedObject):
     """A counter of permits that starts at `value`. `acquire` takes a permit, and `release` gives permits back."""

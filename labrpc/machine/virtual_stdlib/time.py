@@ -16,8 +16,6 @@ from labrpc.machine.green_thread import SLEEPS
 from labrpc.machine.kernel import Kernel
 from labrpc.machine.virtual_stdlib.wait_queues import TIMEOUT_MAX, deadline_after
 
-__all__ = ["EPOCH_NS", "HostTime", "namespace"]
-
 EPOCH_NS = 1_700_000_000 * 1_000_000_000
 """The value of `time.time_ns()` when a run begins: 2023-11-14T22:13:20Z."""
 

@@ -14,18 +14,6 @@ from typing import Any
 from labrpc.machine.green_thread import GreenThread
 from labrpc.machine.kernel import Kernel, current_host
 
-__all__ = [
-    "POLL_STEPS",
-    "TIMEOUT_MAX",
-    "TIMER_SLACK_NS",
-    "HostObject",
-    "NumberedObject",
-    "Waiter",
-    "deadline_after",
-    "notify",
-    "wait_in",
-]
-
 TIMEOUT_MAX = 9223372036.0
 """The longest timeout in seconds, as in CPython on Linux."""
 

@@ -16,8 +16,6 @@ from typing import Any, TypeVar
 
 from labrpc.storage.file_system.constants import O_ACCMODE, O_NONBLOCK, O_RDONLY, O_RDWR, O_WRONLY
 
-__all__ = ["POLLIN", "POLLOUT", "Description", "Descriptors", "failure", "fileno", "natural"]
-
 T = TypeVar("T")
 
 POLLIN, POLLOUT = 1, 4

@@ -12,8 +12,6 @@ from labrpc.storage.file_system.tree import Tree
 from labrpc.wire.frames import DiskChange
 from labrpc.wire.journal import Annotated, Faulted
 
-__all__ = ["DISK_SIZE", "Disks"]
-
 DISK_SIZE = 64 << 20
 
 

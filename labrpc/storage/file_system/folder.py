@@ -23,11 +23,10 @@ from labrpc.storage.file_system.constants import (
     O_WRONLY,
     X_OK,
 )
+from labrpc.storage.file_system.descriptors import failure
 from labrpc.storage.file_system.installed import Installed
-from labrpc.storage.file_system.open_files import MOST_FILES, FileDescription, FileHost, OpenFiles, failure
+from labrpc.storage.file_system.open_files import MOST_FILES, FileDescription, FileHost, OpenFiles
 from labrpc.storage.file_system.tree import DIRECTORY, Inode
-
-__all__ = ["SYSTEM_CALLS", "DirEntry", "Folder"]
 
 SYSTEM_CALLS = (
     "access", "chdir", "chmod", "close", "dup", "fchmod", "fdatasync", "fstat", "fsync", "ftruncate", "get_blocking",

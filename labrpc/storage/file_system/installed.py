@@ -13,8 +13,6 @@ from collections.abc import Callable
 
 from labrpc.storage.file_system.tree import DIRECTORY, REGULAR, Inode
 
-__all__ = ["Installed"]
-
 _MTIME_NS = 10**18
 
 

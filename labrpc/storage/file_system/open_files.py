@@ -15,8 +15,6 @@ from labrpc.storage.file_system.installed import Installed
 from labrpc.storage.file_system.tree import Inode, Tree
 from labrpc.wire.frames import DiskChange, Effect
 
-__all__ = ["MOST_FILES", "FileDescription", "FileHost", "MemoryMap", "OpenFiles", "failure"]
-
 MOST_FILES = 509
 
 _LOCK_POLL_S = 0.001

@@ -24,8 +24,6 @@ from labrpc.base.random_streams import Stream, Streams
 from labrpc.storage.file_system.tree import Inode, Tree
 from labrpc.wire.frames import DiskChange
 
-__all__ = ["POWER_LOSS", "SYNC_TOPIC", "WRITE_TOPIC", "ServerDisk", "in_words"]
-
 WRITE_TOPIC, SYNC_TOPIC = "file write", "file sync"
 """The tags of the journal annotations that record writes and syncs."""
 POWER_LOSS = "power loss"

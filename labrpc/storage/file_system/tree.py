@@ -9,8 +9,6 @@ import msgspec
 
 from labrpc.wire.frames import DiskChange
 
-__all__ = ["DIRECTORY", "REGULAR", "Inode", "Tree"]
-
 DIRECTORY = stat.S_IFDIR | 0o755
 REGULAR = stat.S_IFREG | 0o644
 

@@ -16,15 +16,6 @@ from tester.trace.payload_decoding import message_body
 from tester.trace.raft_exchanges import INSTALL, VOTE, Append, exchange_of, pre_vote_term, term_of
 from tester.trace.run_elements import Message
 
-__all__ = [
-    "HEARTBEATS",
-    "OLD_HEARTBEATS",
-    "RESTART",
-    "SNAPSHOT_RESTORED",
-    "SNAPSHOT_SENT",
-    "SNAPSHOT_TAKEN",
-    "STEADY_LEADER",
-]
 __tracebackhide__ = True
 
 _RANDOM_BYTES = 100

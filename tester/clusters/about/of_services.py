@@ -22,18 +22,6 @@ from tester.clusters.txn_traffic import Bank, CutOffCommit
 from tester.trace.payload_decoding import err_of, message_body
 from tester.trace.shard_moves import FREEZE
 
-__all__ = [
-    "ABANDONED_COMMIT",
-    "DEPOSED_WITH_PUTS",
-    "GET_IN_A_COMMIT",
-    "INTERRUPTED_COMMIT",
-    "LOCK_IN_THE_STORE",
-    "RECOVERY",
-    "REPEATED_MOVE",
-    "SHARD_DELETED",
-    "SHARD_MOVED",
-    "WORKER_CRASH",
-]
 __tracebackhide__ = True
 
 _SHARD = 7

@@ -16,7 +16,6 @@ from tester.clusters.situations.situation import Situation
 from tester.clusters.storm.small_scenario import SMALL
 from tester.judge.scope import Scope
 
-__all__ = ["SUBJECT_OCCURS", "Subject", "Topics", "about"]
 __tracebackhide__ = True
 
 SUBJECT_OCCURS = Rule(

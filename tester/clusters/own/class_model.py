@@ -12,8 +12,6 @@ from typing import Any, NamedTuple
 from labrpc.errors import UsageError
 from tester.porcupine import Model, Operation
 
-__all__ = ["Asked", "Told", "class_model"]
-
 _NEVER_COPIED = (NoneType, int, str, bytes, type, enum.Enum, FunctionType, BuiltinFunctionType, re.Pattern)
 
 

@@ -15,8 +15,6 @@ from labrpc.compiler.outline import outline_of
 from labrpc.errors import UsageError
 from labrpc.machine.allowed_modules import SIMULATED
 
-__all__ = ["ProjectSettings", "find_project", "name_of"]
-
 _TEST_IMPORTS = ("pytest", "tester")
 """The packages that test files import. Hosts need them if a server's class is defined in a test file."""
 

@@ -15,8 +15,6 @@ from labrpc.compiler.bundle import CodeBundle
 from labrpc.wire.codec import MARKED, CodecError, Registry, WireType, decode_record, encode
 from labrpc.wire.objects import name_of
 
-__all__ = ["ProjectMessages"]
-
 
 class ProjectMessages:
     """Converts values for the project in `bundle`, using the project's classes as the test has imported them.

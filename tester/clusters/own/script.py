@@ -9,8 +9,6 @@ from typing import Any
 
 from labrpc.errors import UsageError
 
-__all__ = ["Script"]
-
 
 class Script:
     """What follows `python` on a command line: `Script("node.py", "--port", 5001)` or `Script("-m", "store.node", 1)`.

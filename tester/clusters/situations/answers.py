@@ -9,8 +9,6 @@ from tester.clusters.situations.stage import COPY, DROP, HOLD, MOMENT, NotReache
 from tester.clusters.storm.calm import demand_answers
 from tester.trace.raft_exchanges import VOTE
 
-__all__ = ["delayed_get_state", "repeated_vote_request", "rival_asks_the_leader"]
-
 _PAUSES = 1.0, 8.0
 """Seconds for which a call to `get_state` is paused, so that the script's next election ends within this time.
 

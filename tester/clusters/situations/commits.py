@@ -7,8 +7,6 @@ from tester.clusters.situations.situation import situation
 from tester.clusters.situations.stage import DROP, HOLD, MOMENT, Stage, first, replies
 from tester.trace.raft_exchanges import APPEND
 
-__all__ = ["earlier_leadership", "figure_8", "late_replies", "minority"]
-
 _OLD_ENTRIES = 100
 """A leader with a no-op sends old entries without that no-op if its requests carry at most this many entries."""
 _REPAIR_TIME = 20.0

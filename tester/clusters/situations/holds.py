@@ -20,8 +20,6 @@ from labrpc.virtual.held_threads import SINGLE_THREAD
 from labrpc.wire.journal import Annotated
 from tester.clusters.situations.stage import NotReached, Stage
 
-__all__ = ["Hold", "each_place", "play_all_rounds"]
-
 _MOST_PLACES = 24
 """A script is repeated for at most this many places."""
 

@@ -13,8 +13,6 @@ from tester.judge.floods import MOST_PER_SECOND
 from tester.judge.progress import APPLIED_IN_TIME
 from tester.trace.raft_exchanges import APPEND, INSTALL
 
-__all__ = ["overtaken_snapshot"]
-
 _CATCH_UP_TIME = 10.0
 """The time limit in seconds that handout 2D gives a follower."""
 

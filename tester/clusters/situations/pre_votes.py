@@ -6,8 +6,6 @@ from labrpc.simulation.held_messages import Flight
 from tester.trace.payload_decoding import message_body
 from tester.trace.raft_exchanges import METHODS, VOTE, pre_vote_flag
 
-__all__ = ["PreVotes"]
-
 
 class PreVotes:
     """A pre-vote is a vote request with a flag, or an RPC that the first candidate calls before it asks for votes.

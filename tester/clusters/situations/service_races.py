@@ -9,8 +9,6 @@ from tester.clusters.situations.services import Service, service_on
 from tester.clusters.situations.situation import situation
 from tester.clusters.situations.stage import MOMENT, Stage
 
-__all__ = ["delayed_request", "delayed_restore", "delayed_snapshot", "reused_index", "reused_result"]
-
 _SERVICE = "kvraft"
 """The package of the threads that are held. Raft's own threads have their situations in part 2."""
 

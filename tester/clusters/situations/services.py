@@ -19,8 +19,6 @@ from tester.clusters.service_cluster import ReplicatedKVCluster, RSMCluster, ret
 from tester.clusters.situations.stage import MOMENT, NotReached, Stage
 from tester.judge.graded_rules import DISTINCT_RESULTS, GETS_ITS_RESULT, OWN_RESULT
 
-__all__ = ["CounterService", "Service", "StoreService", "service_on"]
-
 __tracebackhide__ = True
 
 _MOST_WRITES = 30

@@ -10,21 +10,6 @@ from tester.clusters.situations.stage import COPY, DROP, HOLD, MOMENT, Screen, S
 from tester.clusters.storm.calm import converge
 from tester.trace.raft_exchanges import APPEND, INSTALL
 
-__all__ = [
-    "conflict_after_a_snapshot",
-    "conflicting_snapshot",
-    "empty_logs",
-    "entries_across_a_snapshot",
-    "late_snapshot_reply",
-    "old_snapshot",
-    "restart_after_a_snapshot",
-    "snapshot_before_a_conflict",
-    "snapshot_before_an_acknowledgement",
-    "snapshot_behind_the_state",
-    "snapshot_of_a_prefix",
-    "snapshot_of_an_old_term",
-]
-
 
 def _has_snapshot(stage: Stage, server: int) -> bool:
     return bool(stage.cluster.coordinator.disk(str(server)).durable.snapshot)

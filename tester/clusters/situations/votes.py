@@ -6,8 +6,6 @@ from tester.clusters.situations.situation import situation
 from tester.clusters.situations.stage import COPY, HOLD, Stage, first, only_to, replies, requests
 from tester.trace.raft_exchanges import APPEND, VOTE
 
-__all__ = ["deposed_by_a_reply", "old_terms", "old_votes", "rival_candidates"]
-
 
 @situation("delays the requests of two candidates until a third has won their term", servers=5)
 def rival_candidates(stage: Stage) -> None:

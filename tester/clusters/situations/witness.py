@@ -8,8 +8,6 @@ from tester.trace.raft_exchanges import Append, Vote
 from tester.trace.raft_trace import TraceListener
 from tester.trace.run_elements import Message
 
-__all__ = ["Witness"]
-
 
 class Witness(TraceListener):
     """The requests that have been answered in the current turn. A reply counts even if it is then lost or held."""

@@ -10,8 +10,6 @@ from labrpc.wire.journal_search import Search, latest, naming
 from tester.clusters.cluster import Cluster
 from tester.judge.floods import COMES_TO_REST, MOST_PER_SECOND
 
-__all__ = ["COMES_TO_REST", "converge", "demand_answers", "demand_rest"]
-
 __tracebackhide__ = True
 
 PATIENCE = 30.0

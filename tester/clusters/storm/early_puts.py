@@ -15,8 +15,6 @@ from tester.clusters.shard_traffic import key_in
 from tester.clusters.storm.draws import Draws
 from tester.clusters.storm.late import Late, LateJob
 
-__all__ = ["early_puts"]
-
 __tracebackhide__ = True
 
 

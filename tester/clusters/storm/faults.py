@@ -18,8 +18,6 @@ from tester.base.text import listed, span
 from tester.clusters.cluster import Cluster
 from tester.clusters.storm.draws import Draws
 
-__all__ = ["DEFAULT_FAULTS", "FAULTS", "UPSET_TIMERS", "Blow", "Fault", "Lasting", "fire_timer", "race", "slow_service"]
-
 Action = Callable[[], object]
 
 

@@ -19,8 +19,6 @@ from tester.clusters.storm.draws import Draws
 from tester.clusters.storm.mix import ACTS, Act, Job
 from tester.clusters.storm.moments import Moment
 
-__all__ = ["FollowUp", "follow_up"]
-
 _STREAMS = "event/storm/follow-up/"
 _FIRST_ACT = 1 << 20
 """Follow-up acts are numbered from here on, so that their numbers never collide with those of other acts."""

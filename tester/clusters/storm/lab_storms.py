@@ -25,8 +25,6 @@ from tester.clusters.storm.streaks import Operation
 from tester.clusters.storm.themes import BACKLOG, COMEBACK, STREAKS, THEMES
 from tester.judge.graded_rules import DISTINCT_RESULTS, RIGHT_COUNT
 
-__all__ = ["KeyWork", "faults_of_store", "job_storm", "kv_storm", "raft_storm", "rsm_storm", "service_storm"]
-
 __tracebackhide__ = True
 
 TIME_LIMIT = 400.0

@@ -25,8 +25,6 @@ from tester.clusters.cluster import Cluster
 from tester.clusters.storm.draws import Draws
 from tester.clusters.storm.faults import FAULTS, Blow, Lasting
 
-__all__ = ["Late", "LateJob", "LateMessages"]
-
 __tracebackhide__ = True
 
 Late = AbstractContextManager[None]

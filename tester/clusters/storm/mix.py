@@ -17,8 +17,6 @@ from typing import Any
 from tester.clusters.storm.draws import Draws
 from tester.clusters.storm.moments import MOMENTS
 
-__all__ = ["ACTS", "Act", "Job", "Mix"]
-
 Job = Callable[[Draws, Any], object]
 
 ACTS = 16

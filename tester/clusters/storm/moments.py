@@ -18,8 +18,6 @@ from labrpc.storage.file_system.server_disk import SYNC_TOPIC, WRITE_TOPIC
 from labrpc.wire.journal import Annotated, Applied, Booted, Faulted, Journal, Saving, Sent
 from tester.trace.payload_decoding import err_of, message_body
 
-__all__ = ["MOMENTS", "Moment", "Moments"]
-
 MOMENTS = {
     "turn": 4,
     "new answer": 3,

@@ -16,8 +16,6 @@ from tester.clusters.storm.late import Late
 from tester.clusters.storm.themes import THEMES
 from tester.judge.graded_rules import CHANGE_SUCCEEDS, RIGHT_CONFIGURATION
 
-__all__ = ["Changes", "shard_storm"]
-
 __tracebackhide__ = True
 
 

@@ -27,8 +27,6 @@ from tester.clusters.cluster import Cluster, Task
 from tester.clusters.run import Run
 from tester.clusters.storm.draws import Draws
 
-__all__ = ["SMALL", "SmallDraws", "SmallScenario", "is_small"]
-
 __tracebackhide__ = True
 
 T = TypeVar("T")

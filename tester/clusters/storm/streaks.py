@@ -16,8 +16,6 @@ from tester.clusters.cluster import Cluster
 from tester.clusters.storm import calm
 from tester.clusters.storm.draws import Draws
 
-__all__ = ["Operation", "Streaks"]
-
 __tracebackhide__ = True
 
 Operation = Callable[[], object]

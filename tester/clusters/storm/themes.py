@@ -17,8 +17,6 @@ from itertools import chain, repeat
 from tester.clusters.storm.draws import Draws
 from tester.clusters.storm.mix import Act, Job
 
-__all__ = ["BACKLOG", "COMEBACK", "STREAKS", "THEMES", "ThemeActs"]
-
 BACKLOG, COMEBACK, STREAKS = "backlog", "comeback", "streaks"
 
 THEMES = {

@@ -23,8 +23,6 @@ from tester.clusters.storm.themes import THEMES
 from tester.clusters.txn_cluster import ClerkDied, TxnCluster
 from tester.clusters.txn_traffic import Bank
 
-__all__ = ["txn_storm"]
-
 __tracebackhide__ = True
 
 

@@ -16,8 +16,6 @@ from tester.commands.options import AllowUnsandboxed, Solution
 from tester.engine.nearest_code import nearest_code
 from tester.engine.sandboxed import confined
 
-__all__ = ["RAFT_PARTS", "RUNS", "dialogues", "register"]
-
 RAFT_PARTS = ("2A", "2B", "2C", "2D")
 
 RUNS = 200

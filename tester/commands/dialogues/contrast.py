@@ -15,8 +15,6 @@ from labrpc.analysis.recording.trail import Seen
 from labrpc.compiler.recorded_lines import ENTER, LEAVE, site_of
 from labrpc.compiler.recorded_values import DECISION
 
-__all__ = ["Contrast", "Executed", "Suspect", "contrast", "executed"]
-
 _MOST = 3
 
 Executed = list[tuple[str, bool | None]]

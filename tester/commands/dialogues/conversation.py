@@ -18,8 +18,6 @@ from tester.judge.following import FOLLOWS
 from tester.trace.payload_decoding import apply_msg
 from tester.trace.raft_exchanges import APPEND, INSTALL, VOTE
 
-__all__ = ["RETRY_S", "Call", "Conversation", "Line", "Transcript"]
-
 RETRY_S = 0.09
 """The pause before a peer repeats a request. It is shorter than any election timeout."""
 

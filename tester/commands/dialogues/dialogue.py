@@ -23,8 +23,6 @@ from tester.judge.graded_rules import SENDS_AGAIN, STEADY_TERM, STEPS_DOWN
 from tester.judge.progress import APPLIED_IN_TIME, LEADER_IN_TIME
 from tester.trace.raft_exchanges import APPEND, INSTALL, VOTE
 
-__all__ = ["Dialogue"]
-
 T = TypeVar("T")
 
 _PROMPT = 0.02

@@ -12,8 +12,6 @@ from typing import Any
 
 from labrpc.wire.codec import Record
 
-__all__ = ["Example", "Facts", "Form", "fields_of"]
-
 Facts = Mapping[str, Any]
 Example = tuple[Any, Facts]
 """A message, and the facts that its sender knew, by name. The sender may have copied them into the message."""

@@ -27,8 +27,6 @@ from tester.commands.dialogues.peers import Outcome, Peer
 from tester.trace.raft_exchanges import APPEND, pre_vote_term
 from tester.trace.run_elements import Message
 
-__all__ = ["ENTRY", "HEARTBEAT", "PRE_VOTE", "Habits", "entries_of", "facts_of", "kind_of"]
-
 ENTRY, HEARTBEAT, PRE_VOTE = "entry", "heartbeat", "pre-vote"
 """The kinds of message that have no RPC method of their own. Every other kind is named after its method."""
 

@@ -29,8 +29,6 @@ from tester.engine.attempt import Attempt, execute
 from tester.engine.run_spec import RunSpec
 from tester.trace.raft_exchanges import APPEND, INSTALL, METHODS, VOTE
 
-__all__ = ["learn", "run_body"]
-
 _LONGEST_CPU_S = 15.0
 _MOST_EVENTS = 10_000
 _PROBED_TERMS = (10, 20, 30)

@@ -14,8 +14,6 @@ from tester.clusters.run import Run
 from tester.commands.dialogues.script import Script
 from tester.trace.payload_decoding import message_body, value_of
 
-__all__ = ["PATIENCE", "PROGRAM", "LoneServer", "Output"]
-
 PROGRAM = "tester.programs.raft_server"
 
 PATIENCE = 10.0

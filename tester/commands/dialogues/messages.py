@@ -7,8 +7,6 @@ from typing import Any, NamedTuple
 from labrpc.wire.codec import encode
 from tester.trace.raft_exchanges import APPEND, INSTALL, VOTE
 
-__all__ = ["AGREES", "FIELDS", "Entry", "Log", "Request", "last_of", "shared", "snapshot_of", "starts_with", "term_at"]
-
 FIELDS = {
     VOTE: ("term", "candidate_id", "last_log_index", "last_log_term"),
     APPEND: ("term", "leader_id", "prev_log_index", "prev_log_term", "entries", "leader_commit"),

@@ -40,8 +40,6 @@ from tester.judge.up_to_date import OFFERS_ITS_LOG, UP_TO_DATE
 from tester.trace.payload_decoding import ApplyMsg, value_of
 from tester.trace.raft_exchanges import APPEND, INSTALL, VOTE
 
-__all__ = ["CHECKS_HEARTBEATS", "GRANTS_VOTE", "LEARNS_TERM", "REPLY_FIELDS", "SENDS_ITS_LOG", "TERM_STAYS", "Model"]
-
 TERM_STAYS = Rule(
     "term-stays",
     "A server never acts in an old term after it has moved to a newer one.",

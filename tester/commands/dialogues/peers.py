@@ -12,8 +12,6 @@ from typing import Any, Literal
 from tester.commands.dialogues.messages import Entry, Log, Request, last_of
 from tester.trace.raft_exchanges import APPEND, INSTALL, VOTE
 
-__all__ = ["Outcome", "Peer", "Peers"]
-
 Outcome = Literal["yes", "stale", "no", "short", "conflict"]
 """A peer's answer: "yes", or why it refuses (stale term, no vote, log too short, conflicting entry)."""
 

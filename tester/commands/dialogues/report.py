@@ -16,8 +16,6 @@ from tester.commands.dialogues.search import Finding, Search
 from tester.trace.payload_decoding import value_of
 from tester.trace.source_lines import SourceLines
 
-__all__ = ["report"]
-
 _MOST_LINES = 30
 _MOST_ENTRIES = 6
 

@@ -12,8 +12,6 @@ from typing import NamedTuple, TypeVar
 
 from labrpc.base.random_streams import Streams
 
-__all__ = ["Script", "Step", "draw_script"]
-
 T = TypeVar("T")
 
 _WEIGHTS = {

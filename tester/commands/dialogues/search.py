@@ -20,8 +20,6 @@ from tester.commands.dialogues.script import Script, draw_script
 from tester.engine.interrupts import TIME_LIMIT
 from tester.engine.shrinking.delta_debugging import Budget, Shrinker
 
-__all__ = ["Finding", "Search"]
-
 _MOST_EVENTS = 30_000
 """The number of events after which a dialogue is abandoned. That stops a server that never pauses."""
 

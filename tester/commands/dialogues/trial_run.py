@@ -15,8 +15,6 @@ from tester.commands.dialogues.messages import AGREES, FIELDS
 from tester.trace.payload_decoding import value_of
 from tester.trace.raft_exchanges import APPEND, INSTALL, METHODS, VOTE
 
-__all__ = ["COMMAND", "TrialRun"]
-
 COMMAND = "command"
 """The command of every log entry that the tester makes while it learns a solution's habits."""
 

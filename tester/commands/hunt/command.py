@@ -27,8 +27,6 @@ from tester.engine.sandboxed import confined
 from tester.engine.shrinking.delta_debugging import parse_budget
 from tester.parts import NAME, PACKAGES, PARTS, packages_of
 
-__all__ = ["HuntRequest", "hunt", "register"]
-
 
 class HuntRequest(msgspec.Struct):
     """The settings that the command passes to its pytest plugin (plugin.py), in addition to pytest's options."""

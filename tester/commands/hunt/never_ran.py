@@ -12,8 +12,6 @@ from labrpc.compiler.coverage import Lines
 from tester.clusters.run import Options
 from tester.parts import packages_of
 
-__all__ = ["never_ran", "never_ran_lines"]
-
 _MOST_FUNCTIONS = 30
 
 

@@ -16,8 +16,6 @@ from tester.clusters.run import Plan
 from tester.clusters.storm.small_scenario import SMALL
 from tester.commands.hunt.trials import Key, Target, Trial, TrialResult
 
-__all__ = ["Placements", "faults_of"]
-
 
 def faults_of(trial: Trial) -> int:
     return len(trial.plan.overrides.keys() - {SMALL})

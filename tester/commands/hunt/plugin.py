@@ -46,8 +46,6 @@ from tester.plugin.conclusion import conclude, shrunk_file
 from tester.plugin.options import SETTINGS
 from tester.plugin.report import wants_colour
 
-__all__ = ["HuntUnderPytest"]
-
 _LIMITS = Limits(wall_s=math.inf, silence_s=600, memory=sys.maxsize)
 """The workers' limits are loose, because each run already has its own limit of CPU time."""
 

@@ -15,13 +15,12 @@ from dataclasses import dataclass, field, replace
 
 from msgspec import structs
 
-from labrpc.analysis.races.race import Race, distinct
+from labrpc.analysis.races.race import distinct
 from labrpc.base.project import Project
 from labrpc.wire.frames import StalledLine
+from labrpc.wire.races import Race
 from tester.clusters.run import Plan
 from tester.commands.hunt.trials import FAR_SEEDS, USUAL_COST, Target, Trial, TrialResult
-
-__all__ = ["FoundRace", "RaceChecks", "Races"]
 
 _SHARE = 2
 """At first, other runs get this many times as much work as the runs that are aimed at races."""

@@ -17,8 +17,6 @@ from tester.engine.pool import Lost, WorkerProcess, in_parallel
 from tester.engine.status import Status
 from tester.parts import packages_of
 
-__all__ = ["Hunt", "Make", "Strategy"]
-
 Make = Callable[[Trial, float], TrialResult]
 """A function that executes a trial, with a limit in CPU seconds."""
 

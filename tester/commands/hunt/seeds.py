@@ -23,8 +23,6 @@ from dataclasses import dataclass
 from tester.clusters.run import Plan
 from tester.commands.hunt.trials import USUAL_COST, Target, Trial, TrialResult
 
-__all__ = ["Seeds"]
-
 _STORM_SHARE = 3
 """Storms get this many times as much work as all other tests together."""
 

@@ -18,8 +18,6 @@ from labrpc.base.verdict import Verdict
 from tester.clusters.storm.follow_up import follow_up
 from tester.commands.hunt.trials import FAR_SEEDS, USUAL_COST, Target, Trial, TrialResult
 
-__all__ = ["Suspect", "Suspects"]
-
 _EAGER_RUNS = 50
 """Aimed runs start with half of the work. After this many for each suspect they get 1/3, then 1/4, and so on."""
 

@@ -20,8 +20,6 @@ from tester.engine.interrupts import limits
 from tester.engine.result import Result, storable
 from tester.judge.linearizability import Undecided
 
-__all__ = ["FAR_SEEDS", "USUAL_COST", "Key", "Target", "Trial", "TrialResult"]
-
 Key = tuple[str, int]
 """Identifies a random decision of a run: (name of the random stream, number of the decision in that stream)."""
 

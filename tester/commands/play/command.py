@@ -23,8 +23,6 @@ from tester.engine.pytest_command import run_pytest
 from tester.engine.sandboxed import confined, refusal
 from tester.report.saved.find_run import find_run
 
-__all__ = ["register", "serve"]
-
 _BEFORE_THE_VERDICT_S = 0.01
 
 

@@ -15,8 +15,6 @@ from tester.report.state.server_states import add_recording
 from tester.trace.journal_reader import Reader
 from tester.trace.run_elements import RunTrace
 
-__all__ = ["LiveStates"]
-
 _KEPT_ANCHORS = 20
 """Each incarnation keeps this many of its first anchors, and as many of its last."""
 

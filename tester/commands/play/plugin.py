@@ -17,8 +17,6 @@ from tester.plugin.collected_test import PytestTest
 from tester.plugin.fixtures import new_run
 from tester.plugin.options import SETTINGS
 
-__all__: list[str] = []
-
 
 def pytest_addoption(parser: pytest.Parser) -> None:
     parser.addoption(

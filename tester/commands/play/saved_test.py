@@ -12,8 +12,6 @@ from msgspec import Struct
 
 from labrpc.errors import UsageError
 
-__all__ = ["Step", "save_test", "step", "text_of_test"]
-
 
 class Step(Struct, frozen=True):
     """One step of a story: a call of the `Story` method `name`, with its arguments."""

@@ -10,8 +10,6 @@ from typing import NamedTuple
 
 from tester.commands.play.saved_test import Step, step
 
-__all__ = ["SCENES", "Scene"]
-
 
 class Scene(NamedTuple):
     """A prepared story: its steps, and the arguments for `new_story`. Playback pauses at each `say` step."""

@@ -36,8 +36,6 @@ from tester.commands.play.session import Session, new_cluster
 from tester.commands.play.view import view_of
 from tester.report.drawings.html_page import timeline_parts
 
-__all__ = ["PlayServer", "open_scene"]
-
 _LONGEST_REQUEST = 10_000
 
 

@@ -24,8 +24,6 @@ from tester.engine.plays.opening import new_story
 from tester.engine.plays.story import STEPS, TICK_NS, Story
 from tester.trace.journal_reader import Reader
 
-__all__ = ["Opening", "Session", "new_cluster"]
-
 SHOWN_EVENTS = 300
 """The page shows the latest events: at least this many, and at most twice as many."""
 

@@ -21,8 +21,6 @@ from tester.report.drawings.page_states import RoleBar, role_bars
 from tester.trace import message_text
 from tester.trace.run_elements import RunTrace
 
-__all__ = ["view_of"]
-
 _MOST_FLIGHTS = 60
 
 

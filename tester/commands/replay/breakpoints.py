@@ -8,8 +8,6 @@ from labrpc.analysis.replay.debugger import Break
 from labrpc.base.host_names import host_named, host_title
 from labrpc.errors import UsageError
 
-__all__ = ["parse_break", "parse_end", "parse_time"]
-
 _KEYS = ("server", "time", "line")
 _EXAMPLE = "--break server=2,time=3.2"
 

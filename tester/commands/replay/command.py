@@ -31,8 +31,6 @@ from tester.engine.find_test import file_name_of, find_test, has_own_servers
 from tester.engine.sandboxed import confined
 from tester.engine.shrinking.shrunk_run_file import ShrunkRun
 
-__all__ = ["FOLDER", "register", "replay"]
-
 FOLDER = Path(".raftlab") / "replays"
 
 

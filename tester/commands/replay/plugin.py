@@ -42,8 +42,6 @@ from tester.report.compose.evidence import Evidence
 from tester.report.compose.report import Report
 from tester.report.saved.folder import write_run
 
-__all__: list[str] = []
-
 
 @dataclasses.dataclass
 class _Flags:

@@ -17,8 +17,6 @@ from tester.commands.replay.request import ReplayRequest
 from tester.commands.replay.server_trace import both_in_words, print_incarnation
 from tester.engine.debugged_run import calls_breakpoint, check_lines
 
-__all__ = ["replay_server"]
-
 _PASSED, _FAILED = 0, 1
 
 

@@ -17,7 +17,6 @@ from tester.engine.run_spec import RunSpec
 if TYPE_CHECKING:
     from labrpc.analysis.replay.debugger import Break
 
-__all__ = ["HARNESS_FAULT", "ReplayRequest"]
 
 HARNESS_FAULT = 3
 

@@ -23,8 +23,6 @@ from tester.trace.message_text import words
 from tester.trace.packet_text import packet_text
 from tester.trace.payload_decoding import value_of
 
-__all__ = ["Result", "both_in_words", "print_incarnation"]
-
 _STYLES = {"in": "cyan", "out": "green", "own": "bold", "life": "bold yellow", "fault": "bold red", "": ""}
 
 

@@ -16,8 +16,6 @@ from tester.report.drawings.sequence_diagram import listing_lines
 from tester.report.story.listing import LAST_EVENTS, listing_of
 from tester.trace.journal_reader import read
 
-__all__ = ["stopped_run_text"]
-
 _MOST_EVENTS = 200_000
 
 

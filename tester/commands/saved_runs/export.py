@@ -26,8 +26,6 @@ from tester.report.drawings import perfetto
 from tester.report.saved.find_run import KeptRun, load
 from tester.trace.journal_reader import read
 
-__all__ = ["FORMATS", "export", "register"]
-
 FORMATS = {"jsonl": ".jsonl", "perfetto": ".perfetto.json"}
 """The file suffix of each format. It is used if no file name is given."""
 

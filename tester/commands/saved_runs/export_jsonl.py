@@ -23,8 +23,6 @@ from labrpc.wire.codec import CodecError, EnumRecord, Record, decode_record
 from labrpc.wire.journal import VERSION, Event, Journal
 from tester.report.saved.folder import Failure
 
-__all__ = ["lines", "schema"]
-
 _EXACT: Final = 2**53
 """Smaller integers are exact even in languages where all numbers are doubles."""
 

@@ -16,8 +16,6 @@ from tester.report.compose import failure_kinds
 from tester.report.saved import folder as failures
 from tester.report.saved.find_run import KeptRun, find_run
 
-__all__ = ["End", "KeptSeed", "Root", "RunName", "Start", "open_run", "register"]
-
 
 def register(app: typer.Typer) -> None:
     app.command("failures")(failures_command)

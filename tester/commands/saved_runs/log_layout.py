@@ -15,8 +15,6 @@ from rich.text import Text
 from labrpc.base.host_names import host_title, is_clerk
 from tester.report.compose.log_lines import ESCAPES, LogLine, Survey
 
-__all__ = ["LogColumns", "LogList", "choose_layout"]
-
 _LEAST_WIDTH_WITH_TOPICS = 60
 """In a narrower terminal, the list has no column for topics. Each topic then precedes its text."""
 

@@ -29,8 +29,6 @@ from tester.commands.saved_runs.log_layout import choose_layout
 from tester.report.compose.log_lines import LogLine, Survey, log_lines
 from tester.report.saved.find_run import KeptRun, hosts_named, load, period_ns
 
-__all__ = ["register", "show_logs"]
-
 _HINT = (
     "to see lines here, use print(...), the logging module, or "
     'labrpc.annotate("topic", "text") in your code; a `with annotate(...):` block also shows how long it took'

@@ -38,8 +38,6 @@ from tester.trace.journal_reader import read
 from tester.trace.raft_exchanges import term_of
 from tester.trace.run_elements import RunTrace
 
-__all__ = ["register", "show_timeline"]
-
 _NEAR_THE_END = 200_000
 _MOST_EVENTS = 1_000_000
 """The most events that are read: the last ones of the run, or the last ones before `--to`.

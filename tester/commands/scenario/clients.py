@@ -10,8 +10,6 @@ from tester.clusters.raft_cluster import RaftCluster
 from tester.clusters.service_cluster import ReplicatedKVCluster
 from tester.trace.operation_times import OperationTimes
 
-__all__ = ["RaftClients", "StoreClients"]
-
 _KEYS = [f"k{number}" for number in range(40)]
 
 

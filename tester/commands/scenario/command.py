@@ -24,8 +24,6 @@ from tester.engine.run_spec import RunSpec
 from tester.engine.sandboxed import confined
 from tester.load.plans import SCENARIOS
 
-__all__ = ["register"]
-
 _TEST_FILE = "tests/scenario.py"
 
 

@@ -13,8 +13,6 @@ from tester.clusters.raft_cluster import RaftCluster
 from tester.commands.scenario.settings import Settings
 from tester.load.plans import Step
 
-__all__ = ["Fault"]
-
 
 @dataclass(frozen=True)
 class Fault:

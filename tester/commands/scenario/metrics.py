@@ -23,8 +23,6 @@ from tester.commands.scenario.stage import Stage
 from tester.trace.payload_decoding import err_of, message_body, value_of
 from tester.trace.raft_exchanges import APPEND
 
-__all__ = ["StageMetrics"]
-
 _RPC = ["method", "from", "to", "ok"]
 _ANSWER = ["method", "status", "reason"]
 _NODE = ["node"]

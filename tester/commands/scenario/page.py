@@ -9,8 +9,6 @@ from tester.base.pages.markup import Markup, join, tag
 from tester.commands.scenario.summary import Summary, Table
 from tester.load.report import Mark, over_time
 
-__all__ = ["page_html"]
-
 _CLASS_BY_LABEL = {"PASSED": "good", "FAILED": "bad"}
 
 

@@ -24,8 +24,6 @@ from tester.plugin.options import SETTINGS
 from tester.plugin.output import printed_line
 from tester.plugin.report import verdict_alone
 
-__all__: list[str] = []
-
 _TIME_LIMITS = CALLS_RETURN, APPLIED_IN_TIME, LEADER_IN_TIME, CONVERGES, RUN_LIMIT, RUN_BUDGET
 _IDLE_SECONDS = 5
 """Servers that have neither saved nor applied anything for so long are stuck, and not overloaded."""

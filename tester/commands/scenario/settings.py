@@ -10,8 +10,6 @@ from labrpc.errors import UsageError
 from tester.base.text import listed, shortened
 from tester.load.plans import SCENARIOS, Step, make_plan
 
-__all__ = ["MOST_OPERATIONS", "OFFERED", "Settings"]
-
 OFFERED = {
     "leader-churn": "The leader crashes again and again.",
     "rolling-restart": "Each server in turn crashes, and restarts soon afterwards.",

@@ -26,8 +26,6 @@ from tester.load.screen import ServerState
 from tester.trace.raft_exchanges import INSTALL
 from tester.trace.raft_trace import TraceListener
 
-__all__ = ["Call", "Stage", "WatchedRun"]
-
 __tracebackhide__ = True
 
 _TICKS_A_SECOND = 20

@@ -8,8 +8,6 @@ from tester.trace.payload_decoding import apply_msg, message_body
 from tester.trace.raft_exchanges import APPEND, Append, exchange_of
 from tester.trace.run_elements import Message
 
-__all__ = ["Stopwatch"]
-
 
 class Stopwatch:
     def __init__(self, journal: Journal) -> None:

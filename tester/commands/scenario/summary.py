@@ -17,8 +17,6 @@ from tester.load.plans import SCENARIOS
 from tester.load.recoveries import Happened, calm_seconds, judge_recoveries
 from tester.porcupine import CheckResult, check_operations
 
-__all__ = ["Ending", "Summary", "Table", "ending_without_failure", "outcome_of"]
-
 
 class Ending(NamedTuple):
     """How a run has ended.

@@ -25,8 +25,6 @@ from tester.commands.scenario.summary import Ending, Summary, Table
 from tester.load.screen import Moment, Screen, line, overview
 from tester.report.compose.log_lines import ESCAPES
 
-__all__ = ["Viewer"]
-
 _CATCH_UP_SECONDS = 0.5
 """A run that has fallen behind the wall clock makes up for at most this much time. Otherwise it would race."""
 

@@ -12,8 +12,6 @@ from collections.abc import Iterator, Mapping
 
 from labrpc.errors import UsageError
 
-__all__ = ["check_written", "latest_written"]
-
 _STUB = re.compile(r"""^ *raise NotImplementedError\(\s*["'](\d[A-Z]):""", re.MULTILINE)
 _SERVER_FILE = "kvraft/replicated_server.py"
 

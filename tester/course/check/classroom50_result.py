@@ -14,8 +14,6 @@ from typing import Any
 from labrpc.errors import UsageError
 from tester.course.grading.scores import SubmissionScore
 
-__all__ = ["result_of", "submission_in"]
-
 _VARIABLES = {
     "classroom": "CLASSROOM",
     "assignment": "ASSIGNMENT",

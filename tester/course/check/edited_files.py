@@ -19,8 +19,6 @@ from tester.course.update.marker import Marker, marker_in
 from tester.course.update.released_copies import copy_in
 from tester.parts import is_among
 
-__all__ = ["edited_files", "edits_warning", "from_a_fresh_copy", "released_version"]
-
 _MOST_COMMITS = 50
 _MOST_SEARCHES = 10
 """For a warning, the history of git is searched for at most this many files, because each search starts processes."""

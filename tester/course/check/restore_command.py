@@ -10,13 +10,12 @@ from rich.console import Console
 
 from labrpc.errors import UsageError
 from labrpc.storage.files import replacing
+from raftlab.labs import MARKER
 from tester.base.text import some
 from tester.course.check.edited_files import edited_files, from_a_fresh_copy, released_version
 from tester.course.commands import on_os_error, say
 from tester.course.update.apply import KEPT, check_links, keep
-from tester.course.update.marker import MARKER, marker_in
-
-__all__ = ["register"]
+from tester.course.update.marker import marker_in
 
 
 def register(app: typer.Typer) -> None:

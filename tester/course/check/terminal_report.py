@@ -15,11 +15,11 @@ from tester.base.text import some
 from tester.course.commands import say
 from tester.course.grading.jobs_and_outcomes import Outcome
 from tester.course.grading.lost_points import loss_lines
-from tester.course.grading.scores import PartScore, SubmissionScore, TestScore, shown
+from tester.course.grading.one_test_score import TestScore
+from tester.course.grading.scores import PartScore, SubmissionScore
 from tester.course.settings.course_rules import Rules
+from tester.course.settings.rounding import shown
 from tester.parts import PARTS
-
-__all__ = ["show_part", "show_secret_tests", "show_summary"]
 
 
 def show_part(out: Console, found: SubmissionScore, name: str, solution: Path | None) -> None:

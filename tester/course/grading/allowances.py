@@ -19,8 +19,6 @@ from msgspec.structs import replace
 from tester.course.settings.course_rules import Rules
 from tester.course.submission.submission import Submission
 
-__all__ = ["Allowance", "with_slip_days"]
-
 
 class Allowance(msgspec.Struct, frozen=True):
     """The exceptions of one student in one part.

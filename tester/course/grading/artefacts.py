@@ -13,8 +13,6 @@ from tester.report.compose.report_text import report_text
 from tester.report.compose.second_run import SecondRun
 from tester.report.omissions import Omissions
 
-__all__ = ["DRAWN_EVENTS", "NO_REPLAY", "artefacts_of"]
-
 NO_REPLAY = "this test is secret, so only your instructor can repeat the run"
 """The text that students see in place of the replay command of a secret test."""
 

@@ -16,8 +16,6 @@ from tester.course.grading.grades_database import Store
 from tester.course.grading.passed_runs import PassedRuns
 from tester.engine.run_inputs import InputWatch
 
-__all__ = ["watching_data"]
-
 
 @contextlib.contextmanager
 def watching_data(err: Console, inputs: InputWatch, store: Store, passed: PassedRuns) -> Iterator[None]:

@@ -28,16 +28,16 @@ import msgspec
 from labrpc.base.verdict import Verdict
 from labrpc.errors import HarnessError, UsageError
 from raftlab.handed_in import DATABASE
-from tester.course.grading.jobs_and_outcomes import Job, Outcome, Status
+from tester.course.grading.jobs_and_outcomes import Job, Outcome
 from tester.course.settings.arrival import Arrival
 from tester.course.submission.submission import Refusal, Submission
 from tester.engine.risks import is_only_risk
+from tester.engine.status import Status
 from tester.judge.old_verdicts import read_old_verdict
 
 if sys.platform != "win32":
     import fcntl
 
-__all__ = ["EXPLAINED", "FILE", "FORMAT", "Store", "copy_grading", "stored_fact"]
 
 FILE = DATABASE
 FORMAT = "3"

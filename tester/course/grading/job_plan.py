@@ -12,8 +12,6 @@ from tester.course.submission.submission import Submission
 from tester.course.submission.submission_names import safe_name
 from tester.parts import packages_of
 
-__all__ = ["check_runs", "jobs_of"]
-
 
 def check_runs(rules: Rules, seeds: Seeds) -> None:
     """Raises `UsageError` if there are fewer seeds than a test has runs."""

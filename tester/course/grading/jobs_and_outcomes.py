@@ -15,8 +15,6 @@ from tester.engine.risks import earlier_rule
 from tester.engine.run_spec import RunSpec
 from tester.engine.status import Status
 
-__all__ = ["Job", "Outcome", "Status", "Task"]
-
 
 @dataclass(frozen=True, order=True)
 class Job:

@@ -8,12 +8,11 @@ from decimal import Decimal
 from typing import NamedTuple
 
 from tester.course.grading.jobs_and_outcomes import Outcome
-from tester.course.grading.scores import SubmissionScore, TestScore, shown
-from tester.course.settings.rounding import rounded
+from tester.course.grading.one_test_score import TestScore
+from tester.course.grading.scores import SubmissionScore
+from tester.course.settings.rounding import rounded, shown
 from tester.judge.old_verdicts import OLD
 from tester.report.compose.failure_kinds import rule_title
-
-__all__ = ["Loss", "loss_lines", "losses"]
 
 
 class _Share(NamedTuple):

@@ -11,10 +11,9 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping
 
 from labrpc.base.code_rules import CALLS_RETURN, IS_IMPLEMENTED, NO_SPIN, STARTS
-from tester.course.grading.jobs_and_outcomes import Job, Outcome, Status
-from tester.course.settings.course_rules import TestRule
-
-__all__ = ["TRIES", "NeededRuns"]
+from tester.course.grading.jobs_and_outcomes import Job, Outcome
+from tester.course.settings.point_rules import TestRule
+from tester.engine.status import Status
 
 TRIES = 3
 """If a submission's servers fail to start in this many runs, they are assumed to fail in the remaining runs too."""

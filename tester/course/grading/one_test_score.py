@@ -15,14 +15,12 @@ from decimal import Decimal
 from statistics import NormalDist
 
 from labrpc.errors import UsageError
-from tester.course.grading.jobs_and_outcomes import Outcome, Status
-from tester.course.settings.course_rules import TestRule
+from tester.course.grading.jobs_and_outcomes import Outcome
+from tester.course.settings.point_rules import TestRule
 from tester.course.settings.rounding import rounded, shown
 from tester.course.settings.run_tally import RunTally
 from tester.engine.risks import cost_sentence
-from tester.engine.status import counts_as
-
-__all__ = ["TestScore", "percent", "score_test", "wilson"]
+from tester.engine.status import Status, counts_as
 
 _Z = NormalDist().inv_cdf(0.975)
 """95 % of a normal distribution lies within this many standard deviations."""

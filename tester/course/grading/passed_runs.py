@@ -19,14 +19,13 @@ import msgspec
 
 from labrpc.compiler.disk_cache import cache_folder
 from tester.course.grading.grades_database import Store
-from tester.course.grading.jobs_and_outcomes import Job, Outcome, Status
+from tester.course.grading.jobs_and_outcomes import Job, Outcome
 from tester.course.submission.deciding_files import digests_by_part, stays_in_its_part
 from tester.course.submission.given_files import as_run
 from tester.course.submission.read_submission import in_child
 from tester.engine.graded import graded_test
 from tester.engine.result import Result
-
-__all__ = ["FILE", "PassedRuns", "file_for"]
+from tester.engine.status import Status
 
 FILE = "passed-runs.sqlite"
 """The file's name in a grading's folder of results."""

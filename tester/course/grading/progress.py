@@ -9,14 +9,13 @@ from rich.console import Console
 
 from tester.course.commands import say, warn
 from tester.course.grading.grades_database import Store
-from tester.course.grading.jobs_and_outcomes import Job, Outcome, Status
+from tester.course.grading.jobs_and_outcomes import Job, Outcome
 from tester.course.grading.passed_runs import PassedRuns
 from tester.course.grading.run_jobs import do_jobs
 from tester.course.grading.worker_pool import Pool
 from tester.course.settings.course_rules import Rules
 from tester.engine.progress_line import ProgressLine
-
-__all__ = ["GradingProgress", "say_reused"]
+from tester.engine.status import Status
 
 _SAMPLE = 3
 """The remaining time is estimated only after this many submissions have been graded.

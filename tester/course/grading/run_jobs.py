@@ -19,14 +19,14 @@ from msgspec.structs import asdict, replace
 
 from labrpc.base.verdict import Rule
 from tester.course.grading.grades_database import Store
-from tester.course.grading.jobs_and_outcomes import Job, Outcome, Status
+from tester.course.grading.jobs_and_outcomes import Job, Outcome, Task
 from tester.course.grading.needed_runs import NeededRuns
-from tester.course.grading.worker_pool import Lost, Pool, Task
-from tester.course.settings.course_rules import TestRule
+from tester.course.grading.worker_pool import Pool
+from tester.course.settings.point_rules import TestRule
 from tester.course.submission.given_files import as_run
+from tester.engine.pool import Lost
 from tester.engine.result import Result
-
-__all__ = ["NOT_SKIPPED", "RUN_COMPLETED", "do_jobs", "needed_jobs", "outcome_of"]
+from tester.engine.status import Status
 
 BUSY = 0.25
 """A run that times out twice fails only if its servers used the CPU for at least this share of the time.

@@ -20,27 +20,12 @@ from typing import NamedTuple
 from tester.course.grading.allowances import Allowance
 from tester.course.grading.jobs_and_outcomes import Outcome
 from tester.course.grading.needed_runs import NeededRuns
-from tester.course.grading.one_test_score import TestScore, percent, score_test, wilson
-from tester.course.settings.course_rules import LateRule, Rules, TestRule
-from tester.course.settings.rounding import rounded, shown
+from tester.course.grading.one_test_score import TestScore, score_test
+from tester.course.settings.course_rules import Rules
+from tester.course.settings.point_rules import LateRule, TestRule
+from tester.course.settings.rounding import rounded
 from tester.course.submission.submission import Submission
 from tester.parts import packages_of
-
-__all__ = [
-    "HOW_TO_FINISH",
-    "Grade",
-    "Late",
-    "PartScore",
-    "Scale",
-    "SubmissionScore",
-    "TestScore",
-    "percent",
-    "score",
-    "score_submission",
-    "score_test",
-    "shown",
-    "wilson",
-]
 
 HOW_TO_FINISH = "your instructor gets the final points with `tester grade`, which completes the runs"
 """Ends a sentence about provisional points."""

@@ -21,12 +21,11 @@ from raftlab.labs import is_small_lab
 from raftlab.scratch_files import python_path
 from tester.base.course_parts import VARIABLE as COURSE_VARIABLE
 from tester.base.material import material_root
-from tester.course.grading.jobs_and_outcomes import Job, Status, Task
+from tester.course.grading.jobs_and_outcomes import Job, Task
 from tester.engine.pool import Limits, Lost, WorkerProcess, in_parallel
 from tester.engine.result import Result
 from tester.engine.run_inputs import InputWatch
-
-__all__ = ["Limits", "LocalPool", "Lost", "Pool", "Task", "Worker"]
+from tester.engine.status import Status
 
 T = TypeVar("T")
 R = TypeVar("R")

@@ -9,8 +9,6 @@ import msgspec
 
 from tester.course.settings.days_late import days_between
 
-__all__ = ["Arrival"]
-
 _ROUNDING_S = 3660
 """Deadlines this close count as equal, because Moodle rounds a lateness to the hour and a time to the minute."""
 

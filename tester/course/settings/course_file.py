@@ -25,8 +25,6 @@ from tester.course.settings.run_counts import table_names
 from tester.course.settings.semester_calendar import Dates, dates_from
 from tester.parts import PARTS
 
-__all__ = ["NO_COURSE", "Course", "Inherited", "course_from", "load_course"]
-
 _MOST_RUNS = 100_000
 _MOST_POINTS = 1_000_000
 

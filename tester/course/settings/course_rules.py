@@ -17,12 +17,10 @@ from tester.base.course_parts import FILE, active_course, course_files
 from tester.base.material import LABS
 from tester.course.settings.course_file import Course
 from tester.course.settings.grading_options import graded_here
-from tester.course.settings.point_rules import POLICIES, VISIBILITIES, LateRule, TestRule
+from tester.course.settings.point_rules import LateRule, TestRule
 from tester.course.settings.run_counts import run_count
 from tester.engine.graded import graded_parts, withheld_tests
 from tester.parts import ELECTIVE, PARTS, part_of
-
-__all__ = ["POLICIES", "VISIBILITIES", "LateRule", "Rules", "TestRule", "rules_of"]
 
 
 @dataclass(frozen=True)

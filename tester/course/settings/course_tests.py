@@ -24,8 +24,6 @@ from tester.engine.canonical_code import canonical
 from tester.engine.graded import GradedTest, all_tests
 from tester.parts import PACKAGES, TABLE, part_of
 
-__all__ = ["check_course_tests"]
-
 _CHANGE_LAB = "to change a built-in test, edit a clone of raftlab and install that clone"
 
 

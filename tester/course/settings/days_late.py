@@ -11,8 +11,6 @@ import functools
 import math
 import zoneinfo
 
-__all__ = ["DAY_S", "days_between", "days_in", "depends_on_zone", "shown_days", "time_after"]
-
 DAY_S = 86_400.0
 _HOUR_S = 3600.0
 _MOST_S = 10_000 * DAY_S

@@ -15,9 +15,6 @@ from tester.base.course_parts import active_course
 from tester.clusters.run import Options
 from tester.engine import code_fingerprint as fingerprint
 from tester.engine.graded import GradedTest, graded_tests
-from tester.engine.sandboxed import why_not_sandboxed
-
-__all__ = ["ENTRIES", "graded_here", "options", "sandbox", "suite_digest", "suite_here", "why_not_sandboxed"]
 
 ENTRIES = ("tester.course.grading.worker", "tester.course.grading.run_jobs")
 """The entry modules of a graded run: `worker` makes the run, and `run_jobs` turns its result into an outcome."""

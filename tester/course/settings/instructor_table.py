@@ -18,8 +18,6 @@ from raftlab.handed_in import RESULTS, SUBMISSIONS
 from tester.base.course_table import INSTRUCTOR, CourseTable
 from tester.parts import PARTS
 
-__all__ = ["KEYS", "PAPERS", "InstructorTable", "alternatives_of"]
-
 _PART = "{part}"
 _PATHS = (
     "lab", "wheel", "results", "hidden_seed_file", "seeds", "class_list", "names", "submissions", "submitted", "teams",

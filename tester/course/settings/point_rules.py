@@ -9,8 +9,6 @@ from fractions import Fraction
 
 from labrpc.errors import UsageError
 
-__all__ = ["POLICIES", "VISIBILITIES", "LateRule", "TestRule"]
-
 POLICIES = ("all", "fraction", "threshold")
 VISIBILITIES = ("visible", "hidden", "after_due_date", "after_published")
 """When students see a test's result, in Gradescope's words."""

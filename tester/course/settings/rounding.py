@@ -6,8 +6,6 @@ import math
 from decimal import Decimal
 from fractions import Fraction
 
-__all__ = ["rounded", "shown"]
-
 _HUNDREDTH = Decimal("0.01")
 
 

@@ -13,8 +13,6 @@ from msgspec import Struct
 
 from tester.base import stored_files
 
-__all__ = ["FEW_RUNS", "FULL_RUNS", "TunedPart", "TunedTest", "run_count", "table_names", "tuned_table"]
-
 FEW_RUNS = 4
 """The default runs of a test that catches some bugs only with some seeds, or that we have not measured."""
 

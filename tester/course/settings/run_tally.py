@@ -8,10 +8,8 @@ from __future__ import annotations
 from dataclasses import astuple, dataclass
 
 from tester.base.text import listed
-from tester.course.settings.course_rules import TestRule
+from tester.course.settings.point_rules import TestRule
 from tester.course.settings.rounding import rounded, shown
-
-__all__ = ["RunTally"]
 
 
 @dataclass(frozen=True)

@@ -4,10 +4,9 @@ from __future__ import annotations
 
 from tester.base.text import listed
 from tester.course.settings.course_file import Course
-from tester.course.settings.course_rules import Rules, TestRule
+from tester.course.settings.course_rules import Rules
+from tester.course.settings.point_rules import TestRule
 from tester.course.settings.run_counts import run_count
-
-__all__ = ["runs_sentence"]
 
 
 def runs_sentence(rules: Rules, course: Course, *, set_by: str = "") -> str:

@@ -23,8 +23,6 @@ from labrpc.errors import UsageError
 from tester.base.stored_files import bytes_of, decoded, text_of
 from tester.course.commands import on_os_error
 
-__all__ = ["HiddenSeeds", "PublicSeeds", "Seeds", "read_secret", "read_seeds"]
-
 _LARGEST = (1 << 63) - 1
 _SHORTEST_SECRET = 16
 _MOST_SEEDS = 100_000

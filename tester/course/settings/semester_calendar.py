@@ -5,8 +5,6 @@ from __future__ import annotations
 import datetime
 from typing import NamedTuple
 
-__all__ = ["WEEKS", "Dates", "dates_from"]
-
 WEEKS = {
     "3A": (1, 3), "2A": (1, 4), "2B": (4, 6), "2C": (6, 7), "2D": (7, 8), "3B": (9, 10), "4A": (9, 11), "4B": (11, 12),
 }  # fmt: skip

@@ -12,8 +12,6 @@ from tester.course.submission.read_submission import digest_of
 from tester.engine.graded import GradedTest
 from tester.parts import LAB_PACKAGES, LAB_PARTS, part_of
 
-__all__ = ["digests_by_part", "stays_in_its_part"]
-
 _MAY_IMPORT_ANYTHING = re.compile(
     rb"__import__|builtins|importlib|pkgutil|runpy|pydoc|pickle|marshal|logging\.config|import +config|mock"
     rb"|\b(?:exec|eval|compile)\b"

@@ -18,8 +18,6 @@ from pathlib import Path, PurePosixPath
 from labrpc.errors import UsageError
 from tester.course.submission.folders_and_archives import MOST_FILE, MOST_MEMBERS, FileType, Member, Refused
 
-__all__ = ["GitSource", "git_folder"]
-
 _MOST_LISTING = 32 << 20
 _MOST_BRANCHES = 20
 _TIMEOUT_S = 60.0

@@ -12,8 +12,6 @@ from collections.abc import Mapping
 from tester.course.submission.imported_modules import imported_modules, module_of
 from tester.parts import LAB_PACKAGES, PACKAGES
 
-__all__ = ["GIVEN", "as_run", "completed", "given_paths", "own_files"]
-
 GIVEN = ".given/"
 
 

@@ -17,8 +17,8 @@ from collections.abc import Collection, Iterable, Iterator, Sequence
 from typing import NamedTuple
 
 from labrpc.compiler.outline import may_be_a_helper, outline_of
+from raftlab.handed_in import ARCHIVES
 from tester.course.submission.folders_and_archives import (
-    ARCHIVES,
     MOST_FILE,
     FileType,
     FolderSource,
@@ -29,19 +29,8 @@ from tester.course.submission.folders_and_archives import (
 from tester.course.submission.imported_modules import imported_modules, module_of
 from tester.course.submission.member_paths import checked, folded, is_passed_over, plain_path
 from tester.course.submission.package_root import package_list, package_root
-from tester.course.submission.submission_names import PACKAGES, is_name
-from tester.parts import ELECTIVE, packages_of
-
-__all__ = [
-    "MOST_FILES",
-    "OTHER_ARCHIVES",
-    "GradedFiles",
-    "checked",
-    "files_of",
-    "is_passed_over",
-    "one_line",
-    "plain_path",
-]
+from tester.course.submission.submission_names import is_name
+from tester.parts import ELECTIVE, PACKAGES, packages_of
 
 MOST_FILES = 300
 MOST_TOTAL = 4 << 20

@@ -13,8 +13,6 @@ from tester.course.commands import on_os_error
 from tester.course.submission.given_files import own_files
 from tester.course.submission.submission import Submission
 
-__all__ = ["write_hand_in"]
-
 
 def write_hand_in(submission: Submission, path: Path) -> int:
     """Zips the student's own files, and returns their number. Skeleton files are omitted: the grading adds them.

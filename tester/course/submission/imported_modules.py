@@ -7,8 +7,6 @@ from collections.abc import Iterable, Mapping
 
 from labrpc.compiler.outline import outline_of
 
-__all__ = ["imported_modules", "module_of"]
-
 
 def module_of(path: str) -> str:
     """Returns the module name for a path: `raft.rpc` for both raft/rpc.py and raft/rpc/__init__.py."""

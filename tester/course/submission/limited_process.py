@@ -29,7 +29,6 @@ from tester.course.submission.graded_files import one_line
 if sys.platform != "win32":
     import resource
 
-__all__ = ["Overrun", "apart", "forking"]
 
 _MOST_RESULT = 1 << 30
 

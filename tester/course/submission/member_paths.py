@@ -8,9 +8,7 @@ from collections.abc import Iterable, Iterator, Sequence
 
 from labrpc.base.folder_walk import MOST_FOLDERS
 from tester.course.submission.folders_and_archives import Member, Refused
-from tester.course.submission.submission_names import PACKAGES
-
-__all__ = ["checked", "folded", "is_passed_over", "plain_path"]
+from tester.parts import PACKAGES
 
 _MOST_PATH = 4096
 _NOT_LOOKED_INTO = ("__MACOSX", "__pycache__")

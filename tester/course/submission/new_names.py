@@ -5,8 +5,6 @@ It leaves out the modules that the simulator implements itself, and names for co
 
 from __future__ import annotations
 
-__all__ = ["NEWEST", "NEW_NAMES"]
-
 _ADDED = {
     "3.12": """
         asyncio.create_eager_task_factory asyncio.eager_task_factory calendar.Day calendar.Month collections.abc.Buffer

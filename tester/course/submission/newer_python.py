@@ -27,8 +27,6 @@ from tester.course.submission.new_names import NEW_NAMES, NEWEST
 from tester.course.submission.submission import Submission
 from tester.parts import packages_of
 
-__all__ = ["why_too_new"]
-
 _SYNTAX_ERROR = "invalid-syntax"
 _RULES = "F821,TC004,TC010"
 """Ruff's rules about a name that is undefined, a name that only type checkers import, and `"Name" | None`."""

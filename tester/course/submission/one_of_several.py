@@ -9,8 +9,6 @@ from dataclasses import replace
 from tester.course.submission.graded_files import one_line
 from tester.course.submission.submission import Refusal, Submission
 
-__all__ = ["choose"]
-
 
 def choose(works: Mapping[str, Submission | Refusal]) -> tuple[str, Submission | Refusal]:
     """Returns the name of the chosen file, and the result. `works` maps each file's name to the result of reading it.

@@ -9,9 +9,8 @@ from typing import NamedTuple
 from tester.base.text import listed
 from tester.course.submission.folders_and_archives import FileType, Member, Refused
 from tester.course.submission.member_paths import folded, is_passed_over
-from tester.course.submission.submission_names import PACKAGES, folder_list
-
-__all__ = ["NothingToGrade", "package_list", "package_root"]
+from tester.course.submission.submission_names import folder_list
+from tester.parts import PACKAGES
 
 _TOP = ""
 """The root of a submission whose packages are at its top. Every other root ends with a /."""

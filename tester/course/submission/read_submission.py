@@ -18,8 +18,8 @@ from functools import partial
 from pathlib import Path
 from typing import Any
 
+from raftlab.handed_in import ARCHIVES
 from tester.course.submission.folders_and_archives import (
-    ARCHIVES,
     MOST_ARCHIVE,
     FileType,
     FolderSource,
@@ -43,20 +43,6 @@ from tester.course.submission.submission import Refusal, Submission
 from tester.course.submission.submission_names import readable, safe_name
 from tester.course.submission.untidy_work import BUNDLE, Candidate, Moved, candidates_in, why_nothing, why_unreadable
 from tester.parts import packages_of
-
-__all__ = [
-    "differing_files",
-    "digest_of",
-    "in_child",
-    "read_files",
-    "read_work",
-    "result_of",
-    "take_archives",
-    "take_file",
-    "take_folder",
-    "take_loose",
-    "uncommitted",
-]
 
 _MOST_ARCHIVES = 8
 """At most this many archives in a student's folder are opened to find the submission."""

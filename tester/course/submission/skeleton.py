@@ -10,8 +10,6 @@ from tester.base.material import HARNESS_ROOT, SKELETON
 from tester.base.stored_files import load
 from tester.parts import PACKAGES, course_folder
 
-__all__ = ["derive_with", "skeleton"]
-
 _derive: Callable[[], Mapping[str, bytes]] | None = None
 
 

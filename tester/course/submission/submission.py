@@ -7,8 +7,6 @@ from dataclasses import dataclass, field
 
 from tester.course.settings.arrival import Arrival
 
-__all__ = ["Refusal", "Submission"]
-
 
 @dataclass(frozen=True)
 class Submission:

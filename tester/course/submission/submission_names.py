@@ -13,8 +13,6 @@ from labrpc.compiler.outline import may_be_a_helper
 from labrpc.errors import HarnessError
 from tester.parts import PACKAGES
 
-__all__ = ["PACKAGES", "alike", "folder_list", "is_name", "readable", "safe_name", "write_files"]
-
 _MOST_DEPTH = 8
 _MOST_NAME = 100
 _WORD = r"[A-Za-z_][A-Za-z0-9_]{0,99}"

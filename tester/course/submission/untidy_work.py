@@ -16,9 +16,9 @@ import re
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 
+from raftlab.handed_in import ARCHIVES
 from tester.base.text import listed, some
 from tester.course.submission.folders_and_archives import (
-    ARCHIVES,
     MOST_FILE,
     FileType,
     FolderSource,
@@ -30,10 +30,8 @@ from tester.course.submission.folders_and_archives import (
 from tester.course.submission.graded_files import OTHER_ARCHIVES
 from tester.course.submission.member_paths import checked, is_passed_over, plain_path
 from tester.course.submission.skeleton import skeleton
-from tester.course.submission.submission_names import PACKAGES, folder_list
-from tester.parts import packages_of
-
-__all__ = ["BUNDLE", "Candidate", "Moved", "candidates_in", "why_nothing", "why_unreadable"]
+from tester.course.submission.submission_names import folder_list
+from tester.parts import PACKAGES, packages_of
 
 BUNDLE = ".bundle"
 _HOW_TO_PACK = "submit a zip with the whole package, such as raft/"

@@ -16,12 +16,11 @@ from pathlib import Path
 
 from labrpc.errors import UsageError
 from labrpc.storage.files import replacing
+from raftlab.labs import MARKER
 from tester.course.update.changes import BESIDE, Release, TreeChanges
-from tester.course.update.marker import MARKER, Marker, marker_in
+from tester.course.update.marker import Marker, marker_in
 from tester.course.update.released_copies import COPIES, packed_copies
 from tester.course.update.student_tree import StudentTree
-
-__all__ = ["KEPT", "STAGE", "apply", "check_links", "keep", "kept_folder", "new_marker", "write_lab"]
 
 KEPT = "kept-edits"
 """The folder in which an update backs up the files that the student has edited, before it replaces them."""

@@ -7,8 +7,6 @@ from collections.abc import Iterator
 
 from tester.engine.canonical_code import canonical
 
-__all__ = ["changed_tests"]
-
 _MOST = 4
 """A description names at most this many tests for each kind of change."""
 

@@ -13,8 +13,6 @@ from tester.base.course_parts import FILE as COURSE
 from tester.base.stored_files import decoded, parse_toml
 from tester.engine import canonical_code
 
-__all__ = ["content_hash", "decides_points", "same_content"]
-
 _ABOUT_DEADLINES = ("due", "late", "opens", "start", "timezone")
 """The keys of course.toml that a student's own check does not use."""
 

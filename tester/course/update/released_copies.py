@@ -13,8 +13,6 @@ from pathlib import Path
 
 from tester.course.update.content_hash import decides_points
 
-__all__ = ["COPIES", "copy_in", "packed_copies"]
-
 COPIES = ".raftlab/released.zip"
 """The place of the copies in a lab. They are packed, so that a search in an editor does not find each file twice."""
 

@@ -6,8 +6,6 @@ import ast
 
 from tester.engine.canonical_code import canonical
 
-__all__ = ["same_code"]
-
 
 def same_code(one: bytes, other: bytes) -> bool:
     """Whether two modules have the same code, ignoring comments and docstrings. False if either cannot be parsed."""

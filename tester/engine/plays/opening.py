@@ -22,8 +22,6 @@ from tester.engine.graded import graded_test
 from tester.engine.plays.story import Story
 from tester.engine.shrinking.shrunk_run_file import ShrunkRun
 
-__all__ = ["LONGEST_S", "MOST_SERVERS", "inside_a_test", "new_story", "saved_story"]
-
 LONGEST_S = 3600.0
 MOST_SERVERS = 9
 _LATENCY_S = 0.01

@@ -27,8 +27,6 @@ from tester.clusters.service_cluster import RSMCluster, WithClerks
 from tester.trace.payload_decoding import message_body
 from tester.trace.raft_exchanges import APPEND, VOTE, pre_vote_flag
 
-__all__ = ["STEPS", "TICK_NS", "Story", "kind_of"]
-
 __tracebackhide__ = True
 
 Host = int | str

@@ -25,8 +25,6 @@ from typing import Generic, TypeVar
 
 from labrpc.errors import UsageError
 
-__all__ = ["Budget", "Shrinker", "parse_budget"]
-
 T = TypeVar("T", bound=Hashable)
 
 _FEW = 16

@@ -40,8 +40,6 @@ from tester.engine.attempt import Attempt, execute
 from tester.engine.shrinking.delta_debugging import Budget, Shrinker
 from tester.trace.decision_origins import COMMANDS, origin_of
 
-__all__ = ["CannotShrink", "Shrunk", "failure_kind", "shrink_run"]
-
 Key = tuple[str, int]
 """Identifies a random decision of a run: (name of the random stream, number of the decision in that stream)."""
 

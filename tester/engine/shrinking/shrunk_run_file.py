@@ -32,8 +32,6 @@ from labrpc.simulation.disturbance import SCHEDULES
 from tester.base.stored_files import load
 from tester.clusters.run import Options, Plan
 
-__all__ = ["FORMAT", "VERSION", "ShrunkRun"]
-
 FORMAT = "raftlab-shrunk"
 VERSION = 1
 

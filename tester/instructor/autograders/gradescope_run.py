@@ -34,8 +34,6 @@ from tester.instructor.platforms.gradescope import DEFAULT_BYTES, days_late, use
 from tester.instructor.results.results_json import as_bytes, fault_json
 from tester.instructor.results.write_results import write
 
-__all__ = ["RESERVE_S", "main", "run"]
-
 NAME = "submission"
 """The name under which every submission is graded. Gradescope itself keeps track of who handed it in."""
 

@@ -27,8 +27,6 @@ from tester.course.settings.course_rules import rules_of
 from tester.course.settings.instructor_table import InstructorTable, alternatives_of
 from tester.instructor.course_folder.course_secret import check_secret, keep_private
 
-__all__ = ["course_here", "saved_list", "with_course_defaults"]
-
 _Options = dict[str, Any]
 
 _LIST_SUFFIXES = (".csv", ".xlsx", ".xlsm", ".json", ".tsv", ".xls", ".ods")

@@ -28,8 +28,6 @@ from tester.course.settings.seeds import read_secret
 from tester.course.update.marker import marker_in
 from tester.instructor.course_folder.git_ignore import GITIGNORE, ignore_file, ignore_in
 
-__all__ = ["WORK", "check_secret", "create_secret", "guard_secret", "ignore_results", "keep_private", "secret_text"]
-
 WORK = ".raftlab-work"
 """The name of the workers' scratch folder in --out.
 

@@ -19,8 +19,6 @@ from tester.base.course_table import INSTRUCTOR
 from tester.course.settings.course_file import Course
 from tester.course.update.marker import digest_of
 
-__all__ = ["Stamp", "about_other_lab", "check_owner", "stamp_of", "without_table"]
-
 
 class Stamp(NamedTuple):
     """The hashes of a course file's name and of its rules. They are hashes because the handouts are public."""

@@ -14,8 +14,6 @@ from tester.base.shell_words import quoted
 from tester.base.text import some
 from tester.course.commands import say, warn
 
-__all__ = ["GITIGNORE", "ignore_file", "ignore_in"]
-
 GITIGNORE = ".gitignore"
 
 

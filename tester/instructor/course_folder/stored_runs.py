@@ -8,9 +8,8 @@ from pathlib import Path
 
 from tester.course.grading.grades_database import stored_fact
 from tester.course.settings.course_file import Course
-from tester.course.settings.course_rules import Rules, TestRule
-
-__all__ = ["GRADED_POLICIES", "with_stored_runs"]
+from tester.course.settings.course_rules import Rules
+from tester.course.settings.point_rules import TestRule
 
 GRADED_POLICIES = "policies"
 """The name of the stored fact {test: its policy when it was graded}. The stored rules follow each edit of the file."""

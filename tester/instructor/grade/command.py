@@ -34,7 +34,7 @@ from tester.course.grading.passed_runs import PassedRuns
 from tester.course.grading.progress import GradingProgress, say_reused
 from tester.course.grading.run_jobs import needed_jobs
 from tester.course.grading.scores import Scale
-from tester.course.grading.worker_pool import Limits, LocalPool, Pool
+from tester.course.grading.worker_pool import LocalPool, Pool
 from tester.course.settings import grading_options
 from tester.course.settings.course_file import Course
 from tester.course.settings.course_rules import Rules, rules_of
@@ -43,8 +43,10 @@ from tester.course.settings.instructor_table import InstructorTable
 from tester.course.settings.runs_sentence import runs_sentence
 from tester.course.settings.seeds import HiddenSeeds, Seeds, read_secret, read_seeds
 from tester.course.submission.submission import Refusal, Submission
+from tester.engine import sandboxed
 from tester.engine.interrupts import STOPPED, stops_on_sigterm
 from tester.engine.nearest_code import own_code
+from tester.engine.pool import Limits
 from tester.engine.run_inputs import InputWatch
 from tester.engine.worker_count import worker_count
 from tester.instructor.course_folder.course_defaults import with_course_defaults
@@ -61,17 +63,16 @@ from tester.instructor.results.unrun_work import unrun_causes, unrun_lines
 from tester.instructor.results.write_results import check_place, write
 from tester.instructor.roster.changed_tests import record_tests
 from tester.instructor.roster.changes import changes, days_that_stay
+from tester.instructor.roster.class_input import ClassInput
 from tester.instructor.roster.downloads.one_for_each_student import Taken
 from tester.instructor.roster.facts import Facts, stored_course
 from tester.instructor.roster.migrate import open_store, recall_shown
 from tester.instructor.roster.points import Points, derive, without_work
-from tester.instructor.roster.read_class import ClassInput, read_class
+from tester.instructor.roster.read_class import read_class
 from tester.instructor.roster.slip_days import overspent
 from tester.instructor.roster.todays_rules import CourseFile, check_course_file, record_policies, with_todays_rules
 from tester.instructor.similar.similar_code import GIVES_RAFT, FlaggedPairs, flagged_pairs, similar_line
 from tester.instructor.spreadsheets.safe_text import plain
-
-__all__ = ["grade", "register"]
 
 _FROM_COURSE = (
     "submissions", "hidden_seed_file", "seeds", "submitted", "late_by_commit", "at_deadline", "class_list", "teams",
@@ -364,7 +365,7 @@ def _why_not_sandboxed(err: Console, allow_unsandboxed: bool) -> str:
     Raises:
         UsageError: a protection is missing, and `allow_unsandboxed` is False.
     """
-    why_not = grading_options.why_not_sandboxed()
+    why_not = sandboxed.why_not_sandboxed()
     if why_not and not allow_unsandboxed:
         raise UsageError(
             f"submissions would not be sandboxed ({why_not}); grade on Linux on x86_64 or ARM, or add "

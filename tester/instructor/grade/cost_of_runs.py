@@ -8,8 +8,6 @@ from tester.course.settings.course_rules import Rules
 from tester.course.settings.run_counts import tuned_table
 from tester.parts import TABLE
 
-__all__ = ["cpu_seconds", "cpu_time_sentence"]
-
 _TUNED = "tuned-1"
 """The name of the run table that supplies each test's CPU time."""
 

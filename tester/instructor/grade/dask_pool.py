@@ -29,14 +29,13 @@ from labrpc.errors import UsageError
 from tester.base.course_parts import VARIABLE, use_inherited_course
 from tester.base.material import LABS
 from tester.base.text import some
-from tester.course.grading.jobs_and_outcomes import Job
-from tester.course.grading.worker_pool import Limits, Lost, Task, Worker
+from tester.course.grading.jobs_and_outcomes import Job, Task
+from tester.course.grading.worker_pool import Worker
 from tester.course.settings import grading_options
-from tester.engine import code_fingerprint
+from tester.engine import code_fingerprint, sandboxed
+from tester.engine.pool import Limits, Lost
 from tester.engine.result import Result
 from tester.engine.run_inputs import InputWatch, hashes_of_data
-
-__all__ = ["DaskPool", "do_task"]
 
 _PATIENCE_S = 30.0
 _LOGGERS = ("distributed", "distributed.client", "tornado.application", "asyncio")
@@ -82,7 +81,7 @@ def do_task(task: Task, *, limits: Limits, suite: str, python: str, allow_unsand
             f"the worker with Python {python}"
         )
     use_inherited_course()
-    why_not = "" if allow_unsandboxed else grading_options.why_not_sandboxed()
+    why_not = "" if allow_unsandboxed else sandboxed.why_not_sandboxed()
     if why_not:
         raise UsageError(
             f"submissions would not be sandboxed on {platform.node()} ({why_not}); remove that machine from the Dask "

@@ -11,12 +11,13 @@ from labrpc.errors import UsageError
 from raftlab.handed_in import REPLAYED, RESULTS
 from tester.course.commands import on_os_error
 from tester.course.grading.grades_database import FILE, copy_grading
-from tester.course.grading.jobs_and_outcomes import Outcome, Status
+from tester.course.grading.jobs_and_outcomes import Outcome
 from tester.course.settings.course_file import load_course
 from tester.course.submission.given_files import as_run
 from tester.course.submission.submission import Refusal, Submission
 from tester.course.submission.submission_names import write_files
 from tester.engine.graded import graded_test
+from tester.engine.status import Status
 from tester.instructor.course_folder.course_defaults import course_here
 from tester.instructor.roster.facts import Facts
 from tester.instructor.roster.matching import near
@@ -24,8 +25,6 @@ from tester.instructor.roster.migrate import open_store
 from tester.instructor.roster.names_in_part import NamesInPart
 from tester.instructor.spreadsheets.safe_text import plain
 from tester.instructor.spreadsheets.spreadsheet import SheetRow
-
-__all__ = ["GradedWork", "graded_work", "results_here"]
 
 
 class GradedWork(NamedTuple):

@@ -13,14 +13,13 @@ from rich.console import Console
 from tester.course.grading.grades_database import Store
 from tester.course.grading.jobs_and_outcomes import Outcome, Task
 from tester.course.grading.scores import SubmissionScore
-from tester.course.grading.worker_pool import Lost, Pool
+from tester.course.grading.worker_pool import Pool
 from tester.course.submission.given_files import as_run
+from tester.engine.pool import Lost
 from tester.engine.progress_line import ProgressLine
 from tester.engine.result import Result
 from tester.instructor.results.recorded_runs import runs_to_record
 from tester.report.compose.second_run import without_code
-
-__all__ = ["record", "unrecorded_runs"]
 
 
 def unrecorded_runs(store: Store, scores: Iterable[SubmissionScore]) -> list[Outcome]:

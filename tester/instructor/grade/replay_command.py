@@ -17,8 +17,6 @@ from tester.engine.find_test import find_test
 from tester.engine.risks import earlier_rule
 from tester.judge.data_races import NO_RACE
 
-__all__ = ["register"]
-
 _MORE_HELP = """
     Use --student in your course's folder to repeat a run of a student's graded
     work. The files and the seed come from the results, and the code runs in the

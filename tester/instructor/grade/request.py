@@ -11,8 +11,6 @@ import typer
 from tester.course.commands import ALL_RUNS, FRESH, PARTS, WALL_LIMIT, WORKERS
 from tester.course.settings.course_file import NO_COURSE, Course
 
-__all__ = ["GradeRequest"]
-
 
 @dataclass(frozen=True)
 class GradeRequest:

@@ -20,8 +20,6 @@ from tester.instructor.roster.roster import Student
 from tester.instructor.spreadsheets.safe_text import plain
 from tester.instructor.spreadsheets.spreadsheet import SheetRow
 
-__all__ = ["check_groups_known", "check_one_grade_per_group", "possible_groups"]
-
 _SETTING = "Assign grades to each student individually"
 
 

@@ -54,8 +54,6 @@ from tester.instructor.spreadsheets.safe_text import csv_text
 from tester.instructor.spreadsheets.spreadsheet import list_bytes
 from tester.instructor.spreadsheets.workbook import is_workbook
 
-__all__ = ["Filled", "fill", "register"]
-
 _WORKBOOK_SUFFIXES = (".xlsx", ".xlsm", ".xltx", ".xltm", ".xlsb", ".xls", ".ods", ".fods", ".numbers")
 
 

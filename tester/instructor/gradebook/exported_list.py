@@ -10,15 +10,13 @@ from decimal import Decimal
 from pathlib import Path
 
 from labrpc.errors import UsageError
-from tester.course.grading.scores import shown
+from tester.course.settings.rounding import shown
 from tester.instructor.gradebook.filled_rows import FilledRows
 from tester.instructor.platforms import canvas, moodle
 from tester.instructor.roster.downloads.students_in_list import WHO
 from tester.instructor.spreadsheets.number_formats import number_in
 from tester.instructor.spreadsheets.own_list import OwnList
 from tester.instructor.spreadsheets.spreadsheet import SheetRow, Table, parse_table
-
-__all__ = ["Export", "column_for_points", "table_in"]
 
 
 @dataclass(frozen=True)

@@ -18,10 +18,11 @@ from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import replace
 from pathlib import Path
 
+from raftlab.handed_in import ARCHIVES
 from tester.course.grading.allowances import Allowance
 from tester.course.grading.grades_database import Store
-from tester.course.grading.scores import Grade, PartScore, Scale, SubmissionScore, shown
-from tester.course.submission.folders_and_archives import ARCHIVES
+from tester.course.grading.scores import Grade, PartScore, Scale, SubmissionScore
+from tester.course.settings.rounding import shown
 from tester.course.submission.submission_names import readable
 from tester.instructor.gradebook.upload import Upload
 from tester.instructor.platforms import moodle
@@ -37,8 +38,6 @@ from tester.instructor.roster.roster import Student
 from tester.instructor.spreadsheets.archives import packed
 from tester.instructor.spreadsheets.safe_text import plain
 from tester.instructor.spreadsheets.spreadsheet import SheetRow
-
-__all__ = ["Reports", "with_summary"]
 
 _SUMMARY = re.compile(r"\[Points: [^\[\]]*\]")
 """Matches the summary of points that the lab adds to a comment. A later upload replaces only this bracketed text."""

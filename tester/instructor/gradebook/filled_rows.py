@@ -8,7 +8,8 @@ from collections.abc import Mapping, Sequence
 from decimal import Decimal
 
 from tester.course.grading.grades_database import Store
-from tester.course.grading.scores import Grade, Scale, SubmissionScore, shown
+from tester.course.grading.scores import Grade, Scale, SubmissionScore
+from tester.course.settings.rounding import shown
 from tester.instructor.gradebook.canvas_groups import possible_groups
 from tester.instructor.gradebook.feedback import Reports, with_summary
 from tester.instructor.gradebook.upload import Upload
@@ -19,8 +20,6 @@ from tester.instructor.roster.roster import Student
 from tester.instructor.spreadsheets.number_formats import number_in
 from tester.instructor.spreadsheets.safe_text import plain
 from tester.instructor.spreadsheets.spreadsheet import SheetRow, Table
-
-__all__ = ["FilledRows"]
 
 _WHY_HELD = {
     Held.PRESENT: "these students are left out, because the gradebook already has their grades: {}",

@@ -33,8 +33,6 @@ from tester.instructor.roster.todays_rules import CourseFile, check_course_file,
 from tester.instructor.spreadsheets.safe_text import plain
 from tester.instructor.spreadsheets.spreadsheet import SheetRow
 
-__all__ = ["Upload"]
-
 
 class Upload:
     """Computes the points of `parts` for an upload to a gradebook, using the current rules in the course file.

@@ -24,8 +24,6 @@ import msgspec
 from tester.course.grading.grades_database import Store
 from tester.instructor.platforms import canvas
 
-__all__ = ["Cell", "Held", "Written", "WrittenGrades", "is_written_file", "record_file"]
-
 _FACT, _FILES = "written grades", "written files"
 
 

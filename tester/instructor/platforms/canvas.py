@@ -23,30 +23,6 @@ from tester.course.submission.submission_names import alike, readable
 from tester.instructor.platforms.owner import Owner
 from tester.instructor.spreadsheets.spreadsheet import SheetRow, Table, list_bytes
 
-__all__ = [
-    "DEDUCTED",
-    "ID",
-    "LATE_POLICY",
-    "NAME",
-    "NUMBER_COLUMNS",
-    "OTHER_COLUMNS",
-    "POINTS_POSSIBLE",
-    "SECONDS_LATE",
-    "TEST_STUDENT",
-    "UNCOUNTED",
-    "assignment_id",
-    "columns_to_upload",
-    "is_earlier_file",
-    "is_export",
-    "is_gradebook",
-    "is_test_student",
-    "joined_names",
-    "owners_in",
-    "read_submissions",
-    "steps",
-    "team_spelling",
-]
-
 NAME = "Canvas"
 ID = "canvas user id"
 """The column name, and the kind of id, for Canvas's user ID. A student's user ID never changes."""

@@ -23,8 +23,6 @@ from tester.instructor.platforms.owner import Owner
 from tester.instructor.spreadsheets.safe_text import plain
 from tester.instructor.spreadsheets.spreadsheet import SheetRow
 
-__all__ = ["ROSTER", "all_new", "ids_in_roster", "names_in_roster", "owners_in", "write_autograder"]
-
 ROSTER = frozenset(("username", "first name", "last name"))
 """The columns by which Classroom 50's roster.csv and scores.csv are recognised."""
 

@@ -25,24 +25,6 @@ from tester.course.submission.submission_names import readable
 from tester.instructor.platforms.owner import Owner
 from tester.instructor.spreadsheets.spreadsheet import SheetRow
 
-__all__ = [
-    "DEFAULT_BYTES",
-    "DEFAULT_CPUS",
-    "LATENESS",
-    "METADATA",
-    "MOST_MINUTES",
-    "NAME",
-    "NUMBER_COLUMNS",
-    "OTHER_COLUMNS",
-    "days_late",
-    "folder_of",
-    "has_no_submission",
-    "owners_in",
-    "seconds_late",
-    "submitters_in",
-    "users_in",
-]
-
 NAME = "Gradescope"
 METADATA = "submission_metadata.yml"
 NUMBER_COLUMNS = ("submission id",)

@@ -27,38 +27,6 @@ from tester.course.submission.submission_names import alike, readable
 from tester.instructor.platforms.owner import Owner
 from tester.instructor.spreadsheets.spreadsheet import SheetRow, Table, read_table
 
-__all__ = [
-    "COMMENT",
-    "DEFAULT_GROUP",
-    "GRADE",
-    "MAXIMUM",
-    "MODIFIED",
-    "NAME",
-    "NUMBER_COLUMNS",
-    "OTHER_COLUMNS",
-    "STATUS",
-    "ZERO",
-    "State",
-    "attempt_of",
-    "columns_to_upload",
-    "english_only",
-    "has_scale",
-    "is_default_group",
-    "is_draft",
-    "is_for_teams",
-    "is_in_default_group",
-    "is_locked",
-    "is_worksheet",
-    "modified_at",
-    "owners_in",
-    "report_name",
-    "seconds_late",
-    "state_of",
-    "steps",
-    "team_spelling",
-    "with_true_groups",
-]
-
 NAME = "Moodle"
 NUMBER_COLUMNS = ("identifier",)
 OTHER_COLUMNS = (

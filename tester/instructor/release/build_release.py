@@ -30,8 +30,6 @@ from tester.instructor.release.students_data import students_data
 from tester.instructor.release.students_tree import whole_release, without_dead_links
 from tester.parts import LAB_PACKAGES, is_among, packages_of
 
-__all__ = ["checked_release", "unpacked_release"]
-
 
 def checked_release(root: Path, course: Course = NO_COURSE, earlier: Marker | None = None) -> Release:
     """Builds the release of the active `course` from the project at `root`.

@@ -28,8 +28,6 @@ from tester.instructor.release.release_rules import Manifest
 from tester.instructor.release.solution_lines import stop_if_wrong
 from tester.parts import PACKAGES, TABLE, is_among
 
-__all__ = ["check_comments", "course_pages", "page_warnings", "withheld_files"]
-
 _PAGE_OF_A_HANDOUT = re.compile(rf"{HANDOUTS}/[0-9][a-z]?(-[^/]*)?\.md")
 
 

@@ -14,8 +14,6 @@ from typing import IO, Any
 
 from tester.base.stored_files import decoded
 
-__all__ = ["FileTexts"]
-
 _MOST_BYTES = 256 << 20
 _MOST_DEPTH = 10
 _OPENER_BY_SIGNATURE: dict[bytes, Callable[..., Any]] = {

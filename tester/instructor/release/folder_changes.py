@@ -6,11 +6,10 @@ from collections.abc import Collection, Mapping
 from dataclasses import dataclass, field
 from pathlib import Path
 
+from raftlab.labs import MARKER
 from tester.course.update.apply import STAGE
-from tester.course.update.marker import MARKER, digest_of
+from tester.course.update.marker import digest_of
 from tester.course.update.released_copies import COPIES
-
-__all__ = ["FolderChanges", "changes_in"]
 
 _MOST_BYTES = 256 << 20
 

@@ -17,8 +17,6 @@ from tester.instructor.release.release_rules import STUDENT, Manifest
 from tester.instructor.release.schedule import schedule_of
 from tester.parts import PARTS
 
-__all__ = ["TUTORIAL", "filled"]
-
 TUTORIAL = "2A"
 """The part whose tests handout 0 uses. Every lab has its package, by which the harness finds the lab."""
 

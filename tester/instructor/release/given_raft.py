@@ -25,8 +25,6 @@ from tester.instructor.roster.extensions import extended_deadlines
 from tester.instructor.similar.similar_code import skeleton_and_reference
 from tester.parts import PARTS, is_raft_part, with_foundations
 
-__all__ = ["announce_raft", "with_raft_if_due"]
-
 
 def with_raft_if_due(release: Release, course: Course, earlier: Marker | None) -> Release:
     """Adds the Raft if its time has come, or if the lab with the marker `earlier` has it already.

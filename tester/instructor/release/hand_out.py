@@ -33,8 +33,6 @@ from tester.instructor.release.students_tree import course_warnings
 from tester.instructor.release.trial_runs import try_own_tests
 from tester.parts import PACKAGES
 
-__all__ = ["announce_dates", "check_hand_out"]
-
 
 def check_hand_out(console: Console, course: Course, release: Release, lab: Path, earlier: Marker | None) -> None:
     """Checks what students would get in `lab`, and prints it. Call it before `release` is written there.

@@ -16,14 +16,13 @@ from urllib.parse import quote
 
 from tester.base.text import listed
 from tester.course.settings.course_file import Course
-from tester.course.settings.course_rules import LateRule, Rules, TestRule, rules_of
+from tester.course.settings.course_rules import Rules, rules_of
+from tester.course.settings.point_rules import LateRule, TestRule
 from tester.course.settings.rounding import shown
 from tester.engine.graded import graded_parts
 from tester.instructor.course_folder.stored_runs import with_stored_runs
 from tester.instructor.release.schedule import Assignment, long_time, schedule_of
 from tester.parts import PARTS
-
-__all__ = ["HANDOUTS", "announced_rules", "as_markdown", "handout_of", "list_of_parts", "title_of", "with_headers"]
 
 HANDOUTS = "docs/handouts"
 _GENERAL = "0"

@@ -30,8 +30,6 @@ from raftlab.labs import HARNESS, WHEELS
 from tester.base.material import MATERIAL
 from tester.course.update.changes import Release
 
-__all__ = ["with_wheel"]
-
 _WHEEL = b"Wheel-Version: 1.0\nGenerator: raftlab\nRoot-Is-Purelib: true\nTag: py3-none-any\n"
 
 

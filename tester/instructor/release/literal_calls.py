@@ -12,8 +12,6 @@ from __future__ import annotations
 
 import ast
 
-__all__ = ["literal_arguments"]
-
 
 def literal_arguments(statement: ast.stmt, code: ast.Module) -> list[dict[str, str]]:
     """Returns {parameter: literal argument} for each call in `code` of the function that `statement` defines.

@@ -21,8 +21,6 @@ from tester.course.update.apply import write_lab
 from tester.instructor.release.build_release import checked_release
 from tester.instructor.release.write_release import check_place, has_only
 
-__all__ = ["register"]
-
 
 def register(app: typer.Typer) -> None:
     app.command(

@@ -18,8 +18,6 @@ from tester.instructor.release.release_rules import Manifest
 from tester.instructor.release.solution_lines import stop_if_wrong
 from tester.parts import LAB_PACKAGES
 
-__all__ = ["check_own_files", "list_own_files", "own_files", "stop_unless_published"]
-
 
 def own_files(manifest: Manifest, release: Release) -> dict[str, bytes]:
     """Returns the files of `release` that the course has written: its rules, pages, tests, data and starter code."""

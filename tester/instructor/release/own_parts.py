@@ -29,8 +29,6 @@ from tester.instructor.release.secret_tests import without_secret_tests
 from tester.instructor.release.solution_lines import SUBSTANTIAL, leaks
 from tester.parts import LAB_PACKAGES, PACKAGES, TABLE, course_folder
 
-__all__ = ["files_of_own_parts", "own_secret_lines", "own_skeletons", "without_solution"]
-
 _LINE_LENGTH = 120
 _HANDOUTS = "docs/handouts"
 _MARK = re.compile(r"(?P<indent>\s*)#+ *(?P<word>BEGIN|END) SOLUTION\b[: ]*(?P<todo>.*)")

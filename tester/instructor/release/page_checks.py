@@ -12,8 +12,6 @@ from pathlib import Path
 from tester.instructor.release.release_rules import load_manifest
 from tester.instructor.release.solution_lines import leaks, secret_lines
 
-__all__ = ["MOST_QUOTED", "leaks_in_pages"]
-
 MOST_QUOTED = 20
 """The most lines of the solutions that one page for instructors may quote."""
 

@@ -14,8 +14,6 @@ from markdown_it.token import Token
 from labrpc.errors import UsageError
 from tester.base.stored_files import text_of
 
-__all__ = ["MARKUP", "myst_comments", "without_comments"]
-
 MARKUP = (".htm", ".html", ".svg")
 
 _PAGES = (".md", ".markdown")

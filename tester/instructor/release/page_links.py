@@ -11,8 +11,6 @@ from markdown_it import MarkdownIt
 
 from tester.instructor.release.page_comments import MARKUP
 
-__all__ = ["WEB_ADDRESS", "linked_paths", "target_of"]
-
 WEB_ADDRESS = re.compile(r"[a-z][a-z0-9+.-]*:|//", re.IGNORECASE)
 
 

@@ -32,8 +32,6 @@ from tester.instructor.release.solution_lines import SUBSTANTIAL, leaks, secret_
 from tester.instructor.release.students_data import students_data
 from tester.parts import LAB_PARTS, part_of
 
-__all__ = ["ANSWERS", "Passage", "Private", "PrivateTexts"]
-
 ANSWERS = "docs/teaching/answers"
 
 _PHRASE_WORDS = 12

@@ -22,8 +22,6 @@ from tester.base.stored_files import decoded, parse_toml
 from tester.engine.graded import tests_in
 from tester.parts import PARTS
 
-__all__ = ["KNOWN", "course_marks", "name_of"]
-
 KNOWN = frozenset((
     "about", "partial_credit", "points", "secret",
     "filterwarnings", "parametrize", "skip", "skipif", "timeout", "usefixtures", "xdist_group", "xfail",

@@ -15,8 +15,6 @@ from tester.course.settings.course_rules import rules_of
 from tester.course.update.marker import Marker
 from tester.parts import PARTS, TABLE, with_foundations
 
-__all__ = ["Assignment", "calendar_lines", "chosen_parts", "long_time", "schedule_of", "short_time"]
-
 
 class Assignment(NamedTuple):
     """One of a course's parts. Its dates are in the course's time zone, if the course has one."""

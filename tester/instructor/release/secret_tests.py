@@ -25,8 +25,6 @@ from labrpc.errors import UsageError
 from tester.engine.canonical_code import is_docstring
 from tester.engine.graded import WITHHELD, graded_tests, secret_tests_in
 
-__all__ = ["secret_code", "secret_tests_left", "without_secret_tests"]
-
 
 def without_secret_tests(file: Path) -> bytes:
     """Returns the students' version of a file of graded tests. A file without secret tests is returned unchanged.

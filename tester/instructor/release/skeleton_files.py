@@ -8,8 +8,6 @@ from pathlib import Path
 
 from tester.instructor.release.release_rules import STUDENT
 
-__all__ = ["skeleton_json", "starter_code"]
-
 
 def starter_code(root: Path) -> dict[str, bytes]:
     """Returns the starter code of the lab's own packages, by path in a lab. `root` is a checkout or a package."""

@@ -10,8 +10,6 @@ from labrpc.errors import UsageError
 from tester.instructor.release.release_rules import Manifest
 from tester.instructor.release.skeleton_files import starter_code
 
-__all__ = ["SUBSTANTIAL", "Search", "leaks", "secret_lines", "stop_if_wrong"]
-
 SUBSTANTIAL = 25
 """The check for leaked solution lines ignores lines with fewer characters, since they may recur by chance."""
 

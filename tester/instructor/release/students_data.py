@@ -26,8 +26,6 @@ from tester.instructor.release.literal_calls import literal_arguments
 from tester.instructor.release.secret_tests import secret_code, without_secret_tests
 from tester.parts import is_among
 
-__all__ = ["StudentsData", "students_data"]
-
 _LISTS_A_FOLDER = re.compile(r"\b(?:iterdir|listdir|scandir|walk)\(|\*['\"]\)")
 _PATTERN = re.compile(r"(?:.*[*?].*)?\.\w+")
 """Matches the strings that stand for several file names, such as "case-*.json" and ".json"."""

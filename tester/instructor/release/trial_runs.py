@@ -30,8 +30,6 @@ from tester.engine.status import Status
 from tester.instructor.release.solution_lines import stop_if_wrong
 from tester.parts import is_among, packages_of
 
-__all__ = ["try_own_tests"]
-
 _SEED = 1
 _WALL_S = 60.0
 _LONGEST_ERROR = 300

@@ -15,8 +15,6 @@ from tester.instructor.course_folder.course_secret import keep_private
 from tester.instructor.release.build_release import checked_release
 from tester.instructor.release.hand_out import announce_dates, check_hand_out
 
-__all__ = ["register"]
-
 
 def register(app: typer.Typer) -> None:
     update_tree.register(app, _update)

@@ -15,13 +15,12 @@ from typing import NamedTuple
 
 from labrpc.base.verdict import ASSERTION, ERROR, RULES
 from tester.course.grading.jobs_and_outcomes import Outcome
-from tester.course.grading.scores import SubmissionScore, TestScore
+from tester.course.grading.one_test_score import TestScore
+from tester.course.grading.scores import SubmissionScore
 from tester.engine.risks import earlier_rule
 from tester.instructor.results.similar_failures import verdict_of
 from tester.instructor.spreadsheets.safe_text import plain
 from tester.judge.old_verdicts import OLD
-
-__all__ = ["FailedRun", "Mistake", "assignments", "mistakes"]
 
 
 class _Violation(NamedTuple):

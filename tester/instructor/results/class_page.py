@@ -11,7 +11,9 @@ from types import MappingProxyType
 from typing import NamedTuple
 
 from tester.base.pages.markup import Markup, join, tag
-from tester.course.grading.scores import SubmissionScore, TestScore, percent, shown
+from tester.course.grading.one_test_score import TestScore, percent
+from tester.course.grading.scores import SubmissionScore
+from tester.course.settings.rounding import shown
 from tester.course.submission.submission import Refusal
 from tester.instructor.results.class_mistakes import FailedRun, Mistake, assignments, mistakes
 from tester.instructor.results.class_table import grade_cells
@@ -25,8 +27,6 @@ from tester.instructor.results.unrun_work import unrun_causes
 from tester.instructor.similar.similar_code import Pair
 from tester.instructor.spreadsheets.safe_text import plain
 from tester.parts import PARTS
-
-__all__ = ["REPORT", "class_page"]
 
 REPORT = "report.html"
 """The file name of a student's page. The file is in the folder submissions/<name>."""

@@ -9,13 +9,13 @@ import zipfile
 from collections.abc import Callable, Iterable, Sequence
 from typing import Any
 
-from tester.course.grading.scores import SubmissionScore, TestScore, shown
-from tester.course.settings.course_rules import TestRule
+from tester.course.grading.one_test_score import TestScore
+from tester.course.grading.scores import SubmissionScore
+from tester.course.settings.point_rules import TestRule
+from tester.course.settings.rounding import shown
 from tester.course.submission.submission import Refusal, Submission
 from tester.instructor.results.results_json import submission_json
 from tester.instructor.spreadsheets.safe_text import cell, csv_text, is_formula, plain
-
-__all__ = ["class_csv", "class_json", "class_workbook", "grade_cells"]
 
 _PENDING, _REFUSED = "pending", "refused"
 _WHO = ("student", "submission", "handed in as", "status")

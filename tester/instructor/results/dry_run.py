@@ -14,7 +14,8 @@ from typing import NamedTuple
 from rich.console import Console
 
 from tester.course.commands import say
-from tester.course.grading.scores import PartScore, SubmissionScore, shown
+from tester.course.grading.scores import PartScore, SubmissionScore
+from tester.course.settings.rounding import shown
 from tester.course.submission.given_files import own_files
 from tester.course.submission.submission import Refusal, Submission
 from tester.instructor.results.results_json import days_sentence
@@ -23,8 +24,6 @@ from tester.instructor.roster.downloads.one_for_each_student import Taken
 from tester.instructor.roster.facts import Facts
 from tester.instructor.roster.points import Points
 from tester.instructor.spreadsheets.safe_text import plain
-
-__all__ = ["print_submissions"]
 
 _WIDEST_NAME = 24
 """A longer name only shifts the rest of its own line."""

@@ -15,8 +15,6 @@ from tester.base.course_parts import active_course
 from tester.base.material import material_root
 from tester.parts import TABLE, with_foundations
 
-__all__ = ["Requirement", "requirements_for", "requirements_in"]
-
 _GENERAL = "0"
 """The handout whose requirements apply to all parts."""
 

@@ -8,10 +8,9 @@ from urllib.parse import quote
 
 from tester.base.pages.document import source, static_page
 from tester.base.pages.markup import Markup, join, tag
-from tester.course.grading.scores import TestScore, percent, shown
+from tester.course.grading.one_test_score import TestScore, percent
+from tester.course.settings.rounding import shown
 from tester.instructor.results.svg_charts import interval_bar
-
-__all__ = ["Column", "anchor", "badge", "code", "link", "passes", "points", "render", "table"]
 
 
 class Column(NamedTuple):

@@ -6,12 +6,11 @@ from collections import Counter
 from collections.abc import Callable, Hashable, Iterable, Iterator
 
 from tester.course.grading.jobs_and_outcomes import Job, Outcome
-from tester.course.grading.scores import SubmissionScore, TestScore
+from tester.course.grading.one_test_score import TestScore
+from tester.course.grading.scores import SubmissionScore
 from tester.engine.risks import earlier_rule
 from tester.instructor.results.similar_failures import MOST_KINDS, failing_alike, kinds_of
 from tester.report.compose.second_run import is_worth_repeating
-
-__all__ = ["recorded_like", "runs_to_record"]
 
 _MOST_IN_A_PART = 5
 

@@ -28,8 +28,6 @@ from labrpc.errors import HarnessError, UsageError
 from tester.course.commands import on_os_error
 from tester.course.grading.grades_database import FILE as GRADES
 
-__all__ = ["MADE", "ResultsWriter", "edited", "is_edited", "is_ours", "keep_copy", "make_private"]
-
 MADE = "made.json"
 _LOG = "made.log"
 _KEPT = "kept-edits"

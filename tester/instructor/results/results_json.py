@@ -15,30 +15,15 @@ from typing import Any
 from tester.course.grading.artefacts import NO_REPLAY
 from tester.course.grading.jobs_and_outcomes import Job
 from tester.course.grading.lost_points import loss_lines
-from tester.course.grading.scores import HOW_TO_FINISH, SubmissionScore, TestScore, shown
-from tester.course.settings.course_rules import VISIBILITIES
+from tester.course.grading.one_test_score import TestScore
+from tester.course.grading.scores import HOW_TO_FINISH, SubmissionScore
 from tester.course.settings.days_late import shown_days
+from tester.course.settings.point_rules import VISIBILITIES
+from tester.course.settings.rounding import shown
 from tester.course.submission.submission import Refusal
 from tester.instructor.results.recorded_runs import recorded_like
 from tester.instructor.results.similar_failures import MOST_KINDS, SimilarFailures, kinds, kinds_of
 from tester.instructor.spreadsheets.safe_text import plain, plain_lines
-
-__all__ = [
-    "MOST_QUOTED",
-    "as_bytes",
-    "days_sentence",
-    "exception_sentences",
-    "fault_json",
-    "grade_sentences",
-    "more_kinds",
-    "pending_sentence",
-    "points_sentence",
-    "refusal_json",
-    "signed",
-    "submission_json",
-    "why_no_points",
-]
-
 
 MOST_QUOTED = 48_000
 """Where a failing run's report is quoted, it is cut off after this many bytes."""

@@ -6,12 +6,10 @@ from collections.abc import Iterable
 from dataclasses import dataclass, replace
 
 from tester.course.grading.jobs_and_outcomes import Outcome
-from tester.course.grading.scores import TestScore
+from tester.course.grading.one_test_score import TestScore
 from tester.engine.risks import risk_of
 from tester.instructor.spreadsheets.safe_text import plain
 from tester.report.compose.failure_kinds import alike
-
-__all__ = ["MOST_KINDS", "NO_VERDICT", "SimilarFailures", "failing_alike", "kinds", "kinds_of", "verdict_of"]
 
 MOST_KINDS = 3
 """At most this many kinds of failure are described for one test. Each kind is shown with one example run."""

@@ -9,7 +9,9 @@ from tester.base.pages.markup import Markup, join, tag
 from tester.course.grading.artefacts import NO_REPLAY
 from tester.course.grading.jobs_and_outcomes import Job, Outcome
 from tester.course.grading.lost_points import losses
-from tester.course.grading.scores import PartScore, SubmissionScore, TestScore, shown
+from tester.course.grading.one_test_score import TestScore
+from tester.course.grading.scores import PartScore, SubmissionScore
+from tester.course.settings.rounding import shown
 from tester.course.submission.submission import Refusal
 from tester.instructor.results.html_elements import Column, anchor, badge, code, link, passes, points, render, table
 from tester.instructor.results.recorded_runs import recorded_like
@@ -26,9 +28,6 @@ from tester.instructor.results.similar_failures import MOST_KINDS, SimilarFailur
 from tester.instructor.results.svg_charts import bar
 from tester.instructor.spreadsheets.safe_text import plain, plain_lines
 from tester.parts import PARTS
-
-__all__ = ["failure_folder", "refusal_page", "student_page", "verdict_badge"]
-
 
 _Describe = Callable[[TestScore, SimilarFailures], Markup]
 

@@ -6,8 +6,6 @@ from collections.abc import Sequence
 
 from tester.base.pages.markup import Markup, tag
 
-__all__ = ["bar", "histogram", "interval_bar"]
-
 _WIDTH, _HEIGHT = 100, 12
 
 

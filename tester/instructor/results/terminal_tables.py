@@ -7,13 +7,12 @@ from collections.abc import Sequence
 from rich.table import Table
 from rich.text import Text
 
-from tester.course.grading.scores import SubmissionScore, shown
+from tester.course.grading.scores import SubmissionScore
 from tester.course.settings.course_rules import Rules
+from tester.course.settings.rounding import shown
 from tester.instructor.results.results_json import signed
 from tester.instructor.results.similar_failures import kinds
 from tester.instructor.spreadsheets.safe_text import plain
-
-__all__ = ["points_table"]
 
 _MOST_NAMES = 8
 

@@ -22,8 +22,6 @@ from tester.course.submission.limited_process import apart
 from tester.instructor.spreadsheets.safe_text import plain
 from tester.parts import packages_of
 
-__all__ = ["REMEDY", "foreseen_causes", "unrun_causes", "unrun_lines"]
-
 REMEDY = (
     "a submission that cannot run gets 0; to repair one, copy it to a folder named after the student, correct the "
     "copy, and run `tester grade` on that folder alone"

@@ -38,8 +38,6 @@ from tester.instructor.roster.points import Points, derive, missing_students
 from tester.instructor.similar.similar_code import FlaggedPairs, flagged_pairs
 from tester.instructor.spreadsheets.safe_text import cell
 
-__all__ = ["check_place", "report_files", "write", "write_roster"]
-
 _WRITTEN = ("class.csv", "class.xlsx", "class.json", "index.html", "submissions", "results-json")
 _ROSTER = "students.csv"
 _ARTEFACT = re.compile(r"[A-Za-z0-9][A-Za-z0-9._-]{0,99}")

@@ -16,8 +16,6 @@ from tester.instructor.roster.roster import Roster, Student, Team
 from tester.instructor.roster.team_index import TeamIndex
 from tester.instructor.spreadsheets.safe_text import plain
 
-__all__ = ["by_author"]
-
 
 def by_author(matcher: Matcher, download: Sequence[Taken]) -> dict[str, Taken]:
     """Maps each author's roster key to the author's submission. Unknown students are added to the roster.

@@ -14,8 +14,6 @@ from tester.engine.graded import all_tests
 from tester.engine.run_inputs import data_of_tests
 from tester.instructor.spreadsheets.safe_text import plain
 
-__all__ = ["outdated_results", "record_tests"]
-
 _FACT = "tests"
 """The name of the stored fact: {part: {a submission's digest: the version of the part's tests}}."""
 

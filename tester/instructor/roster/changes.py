@@ -9,15 +9,14 @@ from __future__ import annotations
 from collections.abc import Collection
 
 from tester.base.text import some
-from tester.course.grading.scores import PartScore, shown
+from tester.course.grading.scores import PartScore
 from tester.course.settings.course_rules import Rules
 from tester.course.settings.days_late import shown_days
+from tester.course.settings.rounding import shown
 from tester.course.submission.submission import Submission
 from tester.instructor.roster.facts import Facts, Shown
 from tester.instructor.roster.points import Points
 from tester.instructor.spreadsheets.safe_text import plain
-
-__all__ = ["changes", "days_that_stay"]
 
 _DEDUCTION = "late deduction"
 

@@ -8,8 +8,6 @@ from pathlib import Path
 
 from tester.course.settings.course_file import NO_COURSE, Course
 
-__all__ = ["ClassInput"]
-
 
 @dataclass(frozen=True)
 class ClassInput:

@@ -12,8 +12,6 @@ from tester.instructor.roster.exceptions_list import exceptions_beside
 from tester.instructor.roster.facts import Facts
 from tester.instructor.spreadsheets.safe_text import plain
 
-__all__ = ["check_extended_once"]
-
 
 def check_extended_once(facts: Facts, rules: Rules, course_file: Path | None) -> None:
     """Raises `UsageError` if the exceptions, the list of late work or the course system repeat an extension."""

@@ -17,8 +17,8 @@ from pathlib import Path
 
 from labrpc.errors import UsageError
 from tester.course.grading.allowances import Allowance
-from tester.course.grading.scores import shown
 from tester.course.settings.course_rules import Rules
+from tester.course.settings.rounding import shown
 from tester.instructor.roster.downloads.late_list import EXTENSION, extension_in
 from tester.instructor.roster.downloads.students_in_list import TEAM, WHO, name_in
 from tester.instructor.roster.facts import Exceptions, Facts
@@ -27,8 +27,6 @@ from tester.instructor.roster.names_in_part import NamesInPart
 from tester.instructor.spreadsheets.safe_text import plain
 from tester.instructor.spreadsheets.spreadsheet import SheetRow, Table, read_table
 from tester.parts import PARTS
-
-__all__ = ["apply_exceptions", "exceptions_beside", "extensions_in", "read_exceptions"]
 
 _FILES = ("exceptions.csv", "exceptions.xlsx")
 _PART = ("part", "parts")

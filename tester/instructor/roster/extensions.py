@@ -16,8 +16,6 @@ from tester.instructor.roster.exceptions_list import exceptions_beside, extensio
 from tester.instructor.roster.facts import Facts
 from tester.instructor.roster.migrate import open_store
 
-__all__ = ["extended_deadlines"]
-
 
 def extended_deadlines(course: Course, rules: Rules, part: str) -> Iterator[float]:
     """Yields the deadline that each extension gives for `part`, in seconds since 1970.

@@ -20,8 +20,6 @@ from tester.instructor.roster.downloads.identity import Identity
 from tester.instructor.roster.roster import Roster, Student
 from tester.instructor.spreadsheets.safe_text import plain
 
-__all__ = ["SECOND", "Exceptions", "Facts", "Shown", "Work", "stored_course"]
-
 Work = Submission | Refusal
 Exceptions = dict[str, dict[str, Allowance]]
 """The extensions and points that the instructor has granted, by roster key and then by part."""

@@ -19,18 +19,6 @@ from tester.instructor.roster.downloads.late_list import due_of
 from tester.instructor.roster.downloads.one_for_each_student import Taken
 from tester.instructor.spreadsheets.safe_text import plain
 
-__all__ = [
-    "ON_TIME",
-    "HandInTime",
-    "Times",
-    "by_commit",
-    "by_system",
-    "check_zone",
-    "counted_from_earlier",
-    "future_due_date",
-    "is_reopened",
-]
-
 _MOODLE_TOLERANCE_S = 3660
 """Moodle's times have no seconds and no zone, so summer time may move them by an hour."""
 

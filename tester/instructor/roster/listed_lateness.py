@@ -37,8 +37,6 @@ from tester.instructor.roster.roster import Team
 from tester.instructor.spreadsheets.safe_text import plain
 from tester.instructor.spreadsheets.spreadsheet import SheetRow
 
-__all__ = ["by_file"]
-
 _MOST_HINTS = 10
 """At most this many unknown names get a "did you mean" hint, since each hint searches the whole class."""
 

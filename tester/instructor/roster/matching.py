@@ -36,8 +36,6 @@ from tester.instructor.roster.facts import Facts
 from tester.instructor.roster.roster import Student
 from tester.instructor.spreadsheets.safe_text import plain
 
-__all__ = ["Matcher", "near"]
-
 
 class Matcher:
     """Matches file names and rows of lists with the students in `facts.roster`. Warnings are collected in `notes`.

@@ -19,9 +19,9 @@ from pathlib import Path
 
 from labrpc.errors import UsageError
 from tester.course.grading.grades_database import FILE, Store
-from tester.course.grading.scores import shown
 from tester.course.settings.arrival import Arrival
 from tester.course.settings.course_rules import Rules
+from tester.course.settings.rounding import shown
 from tester.course.submission.submission import Submission
 from tester.instructor.platforms.owner import Owner
 from tester.instructor.roster.changes import changes
@@ -31,8 +31,6 @@ from tester.instructor.roster.facts import SECOND, Facts, stored_course
 from tester.instructor.roster.points import derive
 from tester.instructor.roster.roster import Student, Team
 from tester.instructor.spreadsheets.safe_text import plain
-
-__all__ = ["open_grading", "open_store", "recall_shown"]
 
 _ADDED_COLUMNS = (
     ("submissions", "handed_in"),

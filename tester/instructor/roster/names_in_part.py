@@ -14,8 +14,6 @@ from tester.instructor.roster.old_teams import names_of_copies
 from tester.instructor.roster.roster import Roster, Team
 from tester.instructor.spreadsheets.spreadsheet import SheetRow
 
-__all__ = ["NamesInPart"]
-
 
 class NamesInPart:
     """An index of all names by which a row may refer to a student or a team in one part."""

@@ -18,8 +18,6 @@ from tester.instructor.roster.facts import Facts
 from tester.instructor.roster.roster import Team
 from tester.instructor.roster.team_index import TeamNames
 
-__all__ = ["name_old_teams", "names_of_copies"]
-
 
 def names_of_copies(facts: Facts, part: str) -> dict[str, list[str]]:
     """Finds the students who may hold a copy of a team's work in `part`. Their files are not named after them.

@@ -15,8 +15,6 @@ from tester.course.settings.course_rules import Rules
 from tester.course.submission.submission import Refusal, Submission
 from tester.instructor.roster.facts import Facts, Work
 
-__all__ = ["Outcomes", "Points", "derive", "missing_students", "reasons_for", "without_work"]
-
 Outcomes = Callable[[str], Sequence[Outcome]]
 """A function that takes a submission's digest, and returns the outcomes of that submission's runs."""
 

@@ -53,8 +53,6 @@ from tester.instructor.roster.teams import claim_work, default_group, read_teams
 from tester.instructor.spreadsheets.safe_text import plain
 from tester.instructor.spreadsheets.spreadsheet import SheetRow, read_table
 
-__all__ = ["ClassInput", "read_class", "record_download"]
-
 _MOST_NAMES = 8
 
 

@@ -22,8 +22,6 @@ from tester.instructor.roster.repairs import Repairs
 from tester.instructor.roster.roster import Roster
 from tester.instructor.spreadsheets.safe_text import plain
 
-__all__ = ["keep_over_drafts", "record_work"]
-
 
 def keep_over_drafts(facts: Facts, parts: Sequence[str], download: dict[str, Taken], times: Times) -> list[str]:
     """Changes `download` and `times` in place: a draft does not displace work that its student has handed in.

@@ -22,8 +22,6 @@ from tester.instructor.roster.matching import Matcher
 from tester.instructor.roster.roster import Student
 from tester.instructor.spreadsheets.safe_text import plain
 
-__all__ = ["apply_names"]
-
 
 def apply_names(matcher: Matcher) -> None:
     """Applies the rows of the `--names` file (`matcher.names`) to the roster and the stored work.

@@ -21,8 +21,6 @@ from tester.instructor.roster.downloads.one_for_each_student import Taken
 from tester.instructor.roster.facts import Facts, Work
 from tester.instructor.spreadsheets.safe_text import plain
 
-__all__ = ["Repairs"]
-
 
 class Repairs:
     """Protects stored repairs, and records new ones, during one command that grades `parts`.

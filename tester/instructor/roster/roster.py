@@ -10,8 +10,6 @@ from msgspec import Struct
 from tester.course.submission.submission_names import readable, safe_name
 from tester.instructor.roster.downloads.identity import Id, Identity, owner_of, team_spelling
 
-__all__ = ["Roster", "Student", "Team"]
-
 
 class Student(Struct, omit_defaults=True, eq=False):
     """An entry of the roster: a student, or a team that has handed in work.

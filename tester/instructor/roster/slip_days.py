@@ -16,8 +16,6 @@ from tester.instructor.roster.facts import Facts
 from tester.instructor.roster.points import Points
 from tester.instructor.roster.roster import Student
 
-__all__ = ["overspent"]
-
 
 def overspent(facts: Facts, rules: Rules, points: Points) -> dict[tuple[str, str], str]:
     """Maps (roster key, part) to a message, for each result whose slip days its student may have spent already."""

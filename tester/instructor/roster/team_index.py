@@ -12,8 +12,6 @@ from tester.instructor.roster.downloads.identity import owner_of, team_spelling
 from tester.instructor.roster.roster import Roster, Student, Team
 from tester.instructor.spreadsheets.safe_text import plain
 
-__all__ = ["TeamIndex", "TeamNames"]
-
 
 class TeamNames:
     """An index of teams by the normalised spellings of their names."""

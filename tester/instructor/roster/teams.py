@@ -25,8 +25,6 @@ from tester.instructor.roster.team_index import TeamIndex, TeamNames
 from tester.instructor.spreadsheets.safe_text import plain
 from tester.instructor.spreadsheets.spreadsheet import SheetRow, read_table
 
-__all__ = ["claim_work", "default_group", "read_teams", "set_teams"]
-
 
 def read_teams(path: Path, matcher: Matcher) -> Sequence[SheetRow]:
     """Returns the rows of a list of teams. Raises `UsageError` if the file cannot be read."""

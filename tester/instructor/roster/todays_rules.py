@@ -18,13 +18,12 @@ import msgspec
 from labrpc.errors import UsageError
 from tester.course.grading.grades_database import Store
 from tester.course.settings.course_file import Course
-from tester.course.settings.course_rules import Rules, TestRule, rules_of
+from tester.course.settings.course_rules import Rules, rules_of
+from tester.course.settings.point_rules import TestRule
 from tester.engine.graded import graded_parts
 from tester.instructor.course_folder.course_stamp import Stamp, check_owner, stamp_of
 from tester.instructor.course_folder.stored_runs import GRADED_POLICIES
 from tester.instructor.roster.facts import stored_course
-
-__all__ = ["CourseFile", "check_course_file", "record_policies", "with_todays_rules"]
 
 _FACT = "course file"
 _STAMPS = "course stamps"

@@ -18,8 +18,6 @@ from tester.base.stored_files import load
 from tester.instructor.samples.planted_changes import CORRECT, ChangedSolution, Planted, Replacement
 from tester.parts import ELECTIVE, PARTS, packages_of
 
-__all__ = ["REFERENCE", "Variant", "load_all"]
-
 REFERENCE = "reference"
 
 

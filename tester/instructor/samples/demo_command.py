@@ -23,8 +23,6 @@ from tester.engine.worker_count import worker_count
 from tester.instructor.samples import mutants
 from tester.instructor.samples.mutants import Mutant
 
-__all__ = ["register"]
-
 _FIRST_SEED = 4
 """With this seed, the default mutant fails early, and its diagram is short. The README shows that run."""
 

@@ -18,8 +18,6 @@ from tester.clusters.run import reference_root
 from tester.instructor.samples.planted_changes import ChangedSolution, Planted, Replacement
 from tester.parts import PARTS
 
-__all__ = ["FOLDER", "Mutant", "checkout", "find", "load", "load_all"]
-
 FOLDER = Path("tests") / "mutants"
 
 

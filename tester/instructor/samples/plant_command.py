@@ -19,8 +19,6 @@ from tester.instructor.samples import correct_designs, mutants
 from tester.instructor.samples.planted_changes import CORRECT
 from tester.parts import PACKAGES
 
-__all__ = ["register"]
-
 
 def register(app: typer.Typer) -> None:
     app.command(

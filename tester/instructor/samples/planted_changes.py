@@ -19,8 +19,6 @@ from tester.base.shared_files import DESCRIPTION, shared_files
 from tester.engine import code_fingerprint
 from tester.parts import ELECTIVE, PACKAGES, packages_of
 
-__all__ = ["CORRECT", "ChangedSolution", "Planted", "Replacement"]
-
 CORRECT = Path("tests") / "correct"
 """The folder of the correct designs. An installed package includes only the designs that some mutant changes."""
 

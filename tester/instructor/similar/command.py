@@ -15,8 +15,6 @@ from tester.instructor.roster.migrate import open_grading
 from tester.instructor.similar import similar_export
 from tester.instructor.similar.similar_code import LEAST, comparisons, pairs_in
 
-__all__ = ["register"]
-
 
 def register(app: typer.Typer) -> None:
     epilog = (

@@ -14,8 +14,6 @@ import functools
 import warnings
 from collections.abc import Iterable, Iterator, Sequence
 
-__all__ = ["Function", "Index", "functions_in"]
-
 Function = tuple[tuple[int, int], ...]
 """A function as the shapes of its statements. A shape is the pair (hash of the node types, number of nodes)."""
 

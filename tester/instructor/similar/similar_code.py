@@ -15,8 +15,8 @@ from pathlib import Path
 
 from labrpc.base.project import modules_in
 from labrpc.errors import UsageError
+from tester.base.material import reference_root
 from tester.base.shell_words import command_line
-from tester.clusters.options import reference_root
 from tester.course.commands import on_os_error
 from tester.course.grading.grades_database import Store
 from tester.course.submission.imported_modules import imported_modules, module_of
@@ -30,21 +30,6 @@ from tester.instructor.roster.teams import read_teams, set_teams
 from tester.instructor.similar.fingerprints import Function, Index, functions_in
 from tester.instructor.spreadsheets.safe_text import plain
 from tester.parts import LAB_PACKAGES, PACKAGES, course_folder, is_raft_part, packages_of
-
-__all__ = [
-    "GIVES_RAFT",
-    "LEAST",
-    "REFERENCE",
-    "Comparison",
-    "FlaggedPairs",
-    "Pair",
-    "Work",
-    "comparisons",
-    "flagged_pairs",
-    "pairs_in",
-    "similar_line",
-    "skeleton_and_reference",
-]
 
 LEAST = 60
 """A pair is flagged if one submission contains at least this percentage of the other's fingerprints."""

@@ -23,8 +23,6 @@ from tester.instructor.similar.similar_code import Comparison
 from tester.instructor.spreadsheets.archives import zipped
 from tester.instructor.spreadsheets.safe_text import cell
 
-__all__ = ["export"]
-
 
 def export(comparisons: Sequence[Comparison], folder: Path) -> list[str]:
     """Writes a subfolder of `folder` for each comparison. Returns the shell commands that run the three detectors.

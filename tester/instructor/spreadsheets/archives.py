@@ -11,8 +11,6 @@ import tarfile
 import zipfile
 from collections.abc import Callable, Mapping
 
-__all__ = ["packed", "zipped"]
-
 _FIXED_DATE = (2000, 1, 1, 0, 0, 0)
 _TARS: dict[tuple[str, ...], Callable[[bytes], bytes]] = {
     (".tar",): bytes,

@@ -16,8 +16,6 @@ from openpyxl.utils import range_boundaries
 
 from tester.instructor.spreadsheets.sheet_xml import Place, SheetXml
 
-__all__ = ["Area", "area_of", "dependent_formulas"]
-
 _LAST_ROW, _LAST_COLUMN = 1 << 20, 1 << 14
 _REFERENCE = re.compile(
     r"(?:(?P<sheet>.+)!)?(?P<cells>[A-Z]{1,3}\d+(:[A-Z]{1,3}\d+)?|[A-Z]{1,3}:[A-Z]{1,3}|\d+:\d+)", re.IGNORECASE

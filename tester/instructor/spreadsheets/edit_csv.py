@@ -8,8 +8,6 @@ from collections.abc import Iterator, Mapping
 from tester.base.stored_files import MARK, encoding_of
 from tester.instructor.spreadsheets.spreadsheet import SEPARATOR_LINE, Table
 
-__all__ = ["edited_csv"]
-
 
 def edited_csv(data: bytes, table: Table, at: int, numbers: Mapping[int, str]) -> bytes:
     """Returns the file `data`, from which `table` was read, with new numbers in the column with the index `at`.

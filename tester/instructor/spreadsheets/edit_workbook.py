@@ -22,8 +22,6 @@ from tester.instructor.spreadsheets.dependent_formulas import area_of, dependent
 from tester.instructor.spreadsheets.sheet_xml import Place, SheetXml
 from tester.instructor.spreadsheets.workbook import sheets_in_order
 
-__all__ = ["edited_workbook"]
-
 _MOST_BYTES = 256 << 20
 _MOST_SHEET_BYTES = 32 << 20
 """Parsed sheets take about 30 times as much memory as their XML."""

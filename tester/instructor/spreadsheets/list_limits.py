@@ -6,8 +6,6 @@ from pathlib import Path
 
 from labrpc.errors import UsageError
 
-__all__ = ["MOST_MIB", "MOST_UNPACKED_MIB", "check_size"]
-
 MOST_MIB = 64
 MOST_UNPACKED_MIB = 256
 """The limit for a workbook, which is a zip archive, after unpacking."""

@@ -10,8 +10,6 @@ import datetime
 import re
 from decimal import Decimal
 
-__all__ = ["formatted", "number_in"]
-
 _NO_CODE = re.compile(r'"[^"]*"|\[[^]]*]|[\\_*].')
 """The parts of a format that do not stand for the value: literal text, colours, conditions and padding."""
 _ZONE = re.compile(r"(Z| ?(UTC|GMT|[A-Z]{1,3}[DES]T|[+-]\d\d:?\d\d))+$")

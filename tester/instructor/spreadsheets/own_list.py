@@ -16,8 +16,6 @@ from tester.instructor.spreadsheets.safe_text import plain
 from tester.instructor.spreadsheets.spreadsheet import SheetRow, Table
 from tester.instructor.spreadsheets.workbook import NOT_CALCULATED, is_workbook
 
-__all__ = ["CannotFill", "OwnList"]
-
 
 class CannotFill(UsageError):
     """The points cannot be written into a file without a loss. The message says why."""

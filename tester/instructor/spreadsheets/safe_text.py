@@ -13,8 +13,6 @@ from collections.abc import Iterable
 
 from tester.base.pages.markup import visible
 
-__all__ = ["cell", "csv_text", "is_formula", "plain", "plain_lines", "unescaped"]
-
 LONGEST = 600
 """Texts with more characters than this are cut off with an ellipsis."""
 

@@ -13,8 +13,6 @@ from xml.parsers import expat
 
 from openpyxl.utils import coordinate_to_tuple, get_column_letter
 
-__all__ = ["Element", "Place", "SheetXml"]
-
 _TAG = re.compile(rb"""<(?:[^>"']|"[^"]*"|'[^']*')*+>""")
 _TYPE = re.compile(rb"""\st\s*=\s*(?:"\w*"|'\w*')""")
 

@@ -26,8 +26,6 @@ from tester.instructor.spreadsheets.list_limits import MOST_MIB, check_size
 from tester.instructor.spreadsheets.safe_text import plain, unescaped
 from tester.instructor.spreadsheets.workbook import NOT_CALCULATED, is_workbook, read_workbook
 
-__all__ = ["SEPARATOR_LINE", "SheetRow", "Table", "list_bytes", "parse_table", "read_table"]
-
 SEPARATOR_LINE = re.compile(r"sep=(.)\r?\n", re.IGNORECASE)
 """Excel's own first line, which names the separator. It does not count as a line of the table."""
 

@@ -23,8 +23,6 @@ from labrpc.errors import UsageError
 from tester.instructor.spreadsheets.list_limits import MOST_UNPACKED_MIB, check_size
 from tester.instructor.spreadsheets.number_formats import formatted
 
-__all__ = ["NOT_CALCULATED", "Sheet", "is_workbook", "read_workbook", "sheets_in_order"]
-
 NOT_CALCULATED = "#UNCALCULATED!"
 """The text that stands in for a formula whose result was not saved in the workbook."""
 

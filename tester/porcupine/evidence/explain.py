@@ -8,21 +8,9 @@ from typing import Any
 
 from tester.porcupine.evidence.linearization_info import LinearizationInfo
 from tester.porcupine.evidence.stuck_order import StuckOrder
-from tester.porcupine.model import Decision, Finding, Operation, Time
+from tester.porcupine.model import Decision, Finding
 from tester.porcupine.model_steps import Stepper
-
-__all__ = [
-    "explain_stuck",
-    "explanation_in_seconds",
-    "moment",
-    "named_in",
-    "one_of",
-    "refutation",
-    "retold",
-    "suspecting",
-    "suspects_in",
-    "where",
-]
+from tester.porcupine.operation_timeline import Operation, Time
 
 
 def moment(time: Time) -> str:

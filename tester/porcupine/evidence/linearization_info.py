@@ -6,10 +6,9 @@ from collections.abc import Sequence
 from dataclasses import dataclass, field
 from math import inf
 
-from tester.porcupine.model import Model, Operation
+from tester.porcupine.model import Model
 from tester.porcupine.model_steps import Stepper, replay
-
-__all__ = ["LinearizationInfo", "is_in_time", "verify_linearization"]
+from tester.porcupine.operation_timeline import Operation
 
 
 @dataclass(frozen=True, slots=True)

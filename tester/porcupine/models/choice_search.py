@@ -17,8 +17,6 @@ from typing import NamedTuple
 from tester.porcupine.models.timed_graph import KNOWN, TimedGraph
 from tester.porcupine.time_limit import check_time
 
-__all__ = ["ChoiceSearch"]
-
 
 class _Clause(NamedTuple):
     """A clause: at least one of `literals` must hold. The first two are the watched literals.

@@ -11,12 +11,10 @@ from collections.abc import Callable, Iterable, Sequence
 from itertools import accumulate
 
 from tester.porcupine.evidence.explain import refutation
-from tester.porcupine.model import Decision, Model, Operation, Time, Traits
+from tester.porcupine.model import Decision, Model, Traits
 from tester.porcupine.models.keyed_requests import Reply, Request, describe_request, request_model
 from tester.porcupine.models.lookahead import RisingForesight
-from tester.porcupine.operation_timeline import Timeline
-
-__all__ = ["counter_model"]
+from tester.porcupine.operation_timeline import Operation, Time, Timeline
 
 
 def counter_model(initial: int = 0) -> Model:

@@ -28,10 +28,8 @@ from math import inf
 from typing import Any, TypeAlias
 
 from tester.porcupine.evidence.explain import where
-from tester.porcupine.model import Decision, Finding, Operation
-from tester.porcupine.operation_timeline import end_of
-
-__all__ = ["decide_register"]
+from tester.porcupine.model import Decision, Finding
+from tester.porcupine.operation_timeline import Operation, end_of
 
 _Describe: TypeAlias = Callable[[Any, Any], str]
 _Placed: TypeAlias = "tuple[int, float, float, int]"

@@ -25,14 +25,12 @@ from dataclasses import replace
 from itertools import chain
 from typing import NamedTuple
 
-from tester.porcupine.model import Operation, Time
 from tester.porcupine.models.choice_search import ChoiceSearch
 from tester.porcupine.models.dependency_graph import Anomaly, DependencyGraph, Version
 from tester.porcupine.models.timed_graph import TimedGraph
 from tester.porcupine.models.transaction_effects import TxnInput, claim_of
+from tester.porcupine.operation_timeline import Operation, Time
 from tester.porcupine.time_limit import OutOfTime, check_time
-
-__all__ = ["analyse", "legal_beginning"]
 
 
 def analyse(operations: Sequence[Operation], late: float | None = 0) -> list[int] | Anomaly:

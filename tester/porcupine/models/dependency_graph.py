@@ -18,10 +18,8 @@ from collections import defaultdict, deque
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 
-from tester.porcupine.model import Operation, Time
 from tester.porcupine.models.transaction_effects import claim_of
-
-__all__ = ["Anomaly", "DependencyGraph", "Version"]
+from tester.porcupine.operation_timeline import Operation, Time
 
 _MOST_STARTS = 64
 """The search for the shortest cycle tries at most this many starting operations: those that return first."""

@@ -7,18 +7,8 @@ from dataclasses import dataclass
 from typing import Any
 
 from tester.porcupine.errors import HistoryError
-from tester.porcupine.model import Event, EventKind, Model, Operation
-
-__all__ = [
-    "Reply",
-    "Request",
-    "describe_request",
-    "misfit",
-    "partition_by_key",
-    "partition_events_by_key",
-    "request_model",
-    "short",
-]
+from tester.porcupine.model import Event, EventKind, Model
+from tester.porcupine.operation_timeline import Operation
 
 _MOST_ITEMS = 8
 

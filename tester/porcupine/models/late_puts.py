@@ -12,9 +12,7 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Iterable, Sequence
 
-from tester.porcupine.model import Operation
-
-__all__ = ["with_late_puts"]
+from tester.porcupine.operation_timeline import Operation
 
 
 def with_late_puts(history: Sequence[Operation], retried: Iterable[Operation] | None = None) -> list[Operation]:

@@ -11,10 +11,7 @@ from itertools import accumulate
 from math import inf
 from typing import Any, Final
 
-from tester.porcupine.model import Operation
-from tester.porcupine.operation_timeline import Timeline
-
-__all__ = ["RegisterForesight", "RisingForesight", "StringForesight"]
+from tester.porcupine.operation_timeline import Operation, Timeline
 
 
 class _Nowhere:

@@ -5,8 +5,6 @@ from __future__ import annotations
 from tester.porcupine.model import Model, Traits
 from tester.porcupine.models.keyed_requests import request_model
 
-__all__ = ["mutex_model"]
-
 
 def mutex_model() -> Model:
     """Returns the model of locks that start free. The operations are `Request("acquire")` and `Request("release")`."""

@@ -13,24 +13,12 @@ from collections.abc import Hashable, Sequence
 from dataclasses import dataclass
 from typing import Any
 
-from tester.porcupine.model import Model, Operation, Traits
+from tester.porcupine.model import Model, Traits
 from tester.porcupine.models.decide_register import decide_register
 from tester.porcupine.models.decide_versioned import decide_versioned
 from tester.porcupine.models.keyed_requests import misfit, partition_by_key, partition_events_by_key
 from tester.porcupine.models.lookahead import RegisterForesight, StringForesight
-
-__all__ = [
-    "KvInput",
-    "KvOutput",
-    "RegisterInput",
-    "RegisterOutput",
-    "StringKvInput",
-    "StringKvOutput",
-    "cas_register_model",
-    "kv_model",
-    "register_model",
-    "string_kv_model",
-]
+from tester.porcupine.operation_timeline import Operation
 
 _OBSERVER = Traits(observer=True)
 _TOTAL_OBSERVER = Traits(observer=True, total=True)

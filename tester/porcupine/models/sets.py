@@ -13,10 +13,9 @@ from math import inf
 from typing import Any
 
 from tester.porcupine.evidence.explain import refutation
-from tester.porcupine.model import Decision, Finding, Model, Operation, Traits
+from tester.porcupine.model import Decision, Finding, Model, Traits
 from tester.porcupine.models.keyed_requests import Reply, Request, describe_request, request_model, short
-
-__all__ = ["set_model"]
+from tester.porcupine.operation_timeline import Operation
 
 
 def set_model() -> Model:

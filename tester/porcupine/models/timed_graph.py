@@ -8,9 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from tester.porcupine.model import Time
-
-__all__ = ["KNOWN", "Step", "TimedGraph"]
+from tester.porcupine.operation_timeline import Time
 
 KNOWN = 1
 """The label of the edges that depend on no choice."""

@@ -7,8 +7,6 @@ from dataclasses import dataclass, field
 
 from tester.porcupine.models.ready_models import KvOutput
 
-__all__ = ["ENDINGS", "Claim", "TxnInput", "claim_of"]
-
 ENDINGS = {
     "get": ("OK", "NO_KEY"),
     "put": ("OK", "NO_KEY", "VERSION", "MAYBE"),

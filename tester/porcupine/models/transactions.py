@@ -7,8 +7,6 @@ from typing import Any
 from tester.porcupine.model import Model, Traits
 from tester.porcupine.models.keyed_requests import Reply, Request, request_model
 
-__all__ = ["multi_register_model"]
-
 
 def multi_register_model(initial: Any = None) -> Model:
     """Returns the model of transactions over several registers. Each register starts with the value `initial`.

@@ -6,11 +6,10 @@ from collections.abc import Callable
 from operator import itemgetter
 from typing import Any, NamedTuple
 
-from tester.porcupine.model import Model, Operation, Traits
+from tester.porcupine.model import Model, Traits
 from tester.porcupine.models.keyed_requests import Reply, Request, request_model
 from tester.porcupine.models.lookahead import RisingForesight
-
-__all__ = ["consul_model", "etcd_model"]
+from tester.porcupine.operation_timeline import Operation
 
 
 def etcd_model() -> Model:

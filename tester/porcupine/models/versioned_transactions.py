@@ -8,13 +8,12 @@ from contextvars import copy_context
 
 from tester.porcupine.errors import HistoryError
 from tester.porcupine.evidence.explain import where
-from tester.porcupine.model import Contradiction, Decision, Finding, Model, Operation, Traits
+from tester.porcupine.model import Contradiction, Decision, Finding, Model, Traits
 from tester.porcupine.models.decide_transactions import analyse, legal_beginning
 from tester.porcupine.models.dependency_graph import Anomaly
 from tester.porcupine.models.ready_models import KvOutput
 from tester.porcupine.models.transaction_effects import ENDINGS, TxnInput, claim_of
-
-__all__ = ["TxnInput", "transaction_model"]
+from tester.porcupine.operation_timeline import Operation
 
 _SHORT = 500
 """If an illegal history has at most this many operations, the general search finds its partial orders.

@@ -13,8 +13,6 @@ from tester.porcupine.model import ANY_STATE, Foresight, Traits
 from tester.porcupine.model_steps import IMPOSSIBLE, Stepper
 from tester.porcupine.operation_timeline import Timeline
 
-__all__ = ["Placement"]
-
 
 class _Search(Protocol):
     stepper: Stepper

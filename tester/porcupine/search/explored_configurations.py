@@ -4,8 +4,6 @@ from __future__ import annotations
 
 from typing import Any
 
-__all__ = ["Memo"]
-
 _DOMINANCE = 128
 """A new configuration is compared with at most this many earlier ones of the same stage and state."""
 _MEMO = 500_000

@@ -13,8 +13,6 @@ from typing import Any
 from tester.porcupine.model import ANY_STATE, Traits
 from tester.porcupine.operation_timeline import Timeline
 
-__all__ = ["BLIND", "CHANGING", "LOOKING", "PROBING", "WAITING", "OpenOperations"]
-
 WAITING, LOOKING, BLIND, CHANGING, PROBING = range(5)
 """The kinds of operations, by their `Traits`.
 

@@ -57,8 +57,6 @@ from tester.porcupine.search.build_linearization import Placement
 from tester.porcupine.search.explored_configurations import Memo
 from tester.porcupine.search.open_operations import BLIND, CHANGING, LOOKING, WAITING, OpenOperations
 
-__all__ = ["StageSearch", "identical", "traits_of"]
-
 # These four are plain tuples, because the search builds them at each step and a named tuple is slower to build.
 _Path: TypeAlias = "tuple[_Path, int, int] | None"
 """A linked list of the steps that changed the state, newest first: (the earlier steps, stage, operation)."""

@@ -30,8 +30,6 @@ from tester.porcupine.model_steps import IMPOSSIBLE, Stepper
 from tester.porcupine.operation_timeline import Timeline
 from tester.porcupine.search.stage_search import identical, traits_of
 
-__all__ = ["Dive", "StateGraph", "Sweep"]
-
 _NO_STATE = -1
 _MOST_STEPS, _MOST_CONFIGURATIONS = 2_000_000, 300_000
 """A search gives up when it would have to keep more steps of the model, or more configurations, in memory."""

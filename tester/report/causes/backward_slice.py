@@ -19,8 +19,6 @@ from tester.report.causes.code_facts import Code
 from tester.report.causes.dependencies import Dependencies, Edge, Question
 from tester.report.causes.steps import Step
 
-__all__ = ["backward_slice"]
-
 _DECAY = 0.75
 _TO_ANOTHER_THREAD = 3
 """The length of an edge to another thread. Other edges have length 1, so the search prefers to stay in a thread."""

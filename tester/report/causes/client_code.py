@@ -10,8 +10,6 @@ from tester.report.causes.code_facts import Code, uses_of
 from tester.report.causes.excerpts import is_informative
 from tester.report.causes.steps import Frame, Step, Values
 
-__all__ = ["ClientCode"]
-
 _FARTHEST = 300
 _LONGEST_HELPER = 3
 """A function with at most this many statements and without an `if` only passes its arguments on."""

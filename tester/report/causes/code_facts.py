@@ -12,8 +12,6 @@ from typing import NamedTuple
 from labrpc.compiler.recorded_lines import CHANGING_METHODS, key_of
 from tester.trace.source_lines import SourceLines, expressions_of, own_lines, statements_of
 
-__all__ = ["Code", "CodeFacts", "Uses", "uses_of"]
-
 _FUNCTIONS = ast.FunctionDef, ast.AsyncFunctionDef
 _COMPUTING = ast.Compare, ast.BinOp, ast.BoolOp, ast.IfExp, ast.Slice, ast.comprehension
 

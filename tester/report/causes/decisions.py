@@ -30,8 +30,6 @@ from tester.report.causes.service_reactions import handling_of_index
 from tester.report.causes.steps import Step
 from tester.trace.run_elements import Message
 
-__all__ = ["Decisions"]
-
 _MOST_WRITES, _FARTHEST = 4, 200
 
 

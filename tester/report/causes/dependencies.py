@@ -22,8 +22,6 @@ from tester.report.causes.code_facts import Code, CodeFacts, Uses, uses_of
 from tester.report.causes.serving_loops import end_of_the_handler, serves
 from tester.report.causes.steps import ANY_ITEM, Frame, Step, Steps
 
-__all__ = ["NO_VALUE", "Dependencies", "Edge", "Question"]
-
 _FARTHEST = 60
 """How many earlier steps of the same function call are searched for conditions that a step depends on."""
 NO_VALUE = ast.Constant(None)

@@ -25,8 +25,6 @@ from tester.report.case import Case
 from tester.report.causes.find_causes import Causes, find_causes
 from tester.report.topics import DIVERGED, FALSE_LEADER, STALLED, topic_of
 
-__all__ = ["related_risk", "with_code_of"]
-
 _MOST_CALLS = 2
 
 _OF_VOTES = ONE_VOTE, MAJORITY, NEWER_TERM, TERM_SAVED, VOTE_SAVED, OWN_VOTE_SAVED

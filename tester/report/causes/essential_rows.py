@@ -14,13 +14,12 @@ from labrpc.base.verdict import Verdict
 from labrpc.compiler.recorded_values import DECISION, RESULT
 from tester.judge.recoverable import OF_SAVES
 from tester.report.causes.code_facts import Code, CodeFacts, uses_of
-from tester.report.causes.shown_calls import Call, Row
+from tester.report.causes.excerpts import Row
+from tester.report.causes.shown_calls import Call
 from tester.report.causes.steps import Frame, Step
 from tester.report.causes.writers import is_routine_write, sets_a_timer
 from tester.report.topics import topic_of
 from tester.trace.run_elements import RunTrace
-
-__all__ = ["EssentialRows"]
 
 _LOCKING = frozenset({"acquire", "release"})
 _WAITING = frozenset({"join", "notify", "notify_all", "result", "set", "sleep", "wait", "wait_for"})

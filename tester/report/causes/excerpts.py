@@ -18,8 +18,6 @@ from tester.report.causes.guards import last_whole_iteration
 from tester.report.causes.serving_loops import serves, start_of_serving
 from tester.report.causes.steps import Frame, Step, Values
 
-__all__ = ["Excerpt", "Row", "is_accessor", "is_informative"]
-
 _FARTHEST = 150
 """Within a call, only this many steps before and after a shown step are considered."""
 

@@ -10,8 +10,6 @@ from tester.report.causes.code_facts import Code
 from tester.report.causes.dependencies import Dependencies, Edge, Question
 from tester.report.causes.steps import Frame, Step
 
-__all__ = ["guards_of", "last_whole_iteration", "serving_call", "with_guards"]
-
 _FARTHEST = 2000
 _MOST_SOURCES, _MOST_QUESTIONS = 5, 40
 

@@ -16,8 +16,6 @@ from tester.report.causes.writers import changes_state
 from tester.trace.faults import HOLD
 from tester.trace.run_elements import RunTrace
 
-__all__ = ["ReleasedThreads"]
-
 _MOST_STEPS, _MOST_ROWS = 200, 6
 
 

@@ -12,8 +12,6 @@ from tester.report.causes.backward_slice import backward_slice
 from tester.report.causes.dependencies import Dependencies, Edge
 from tester.report.causes.steps import Step
 
-__all__ = ["Influence", "influences_on"]
-
 
 class Influence(NamedTuple):
     """A statement that ran on `host`. `sites` has the `file:line` of each of its lines."""

@@ -10,8 +10,6 @@ from tester.report.case import Case
 from tester.trace.faults import Blocks, Detail, Fault
 from tester.trace.run_elements import Band, Call, RunTrace
 
-__all__ = ["obstacle"]
-
 _DOWN = Fault("down", "{0} goes down", blocks=Blocks.HOST, has_hosts=True)
 """The fault of the bands that stand for a server which has crashed or was shut down."""
 

@@ -33,8 +33,6 @@ from tester.report.causes.writers import writers_for
 from tester.report.clues.clue import Clue
 from tester.trace.run_elements import RunTrace
 
-__all__ = ["Leads"]
-
 _MOST_WRITERS, _MOST_SERVERS = 4, 2
 _MOST_CALLS_OF_A_SUBJECT = 6
 

@@ -13,8 +13,6 @@ from typing import Any, NamedTuple
 from labrpc.base.host_names import is_clerk
 from tester.trace.run_elements import Call, RunTrace
 
-__all__ = ["Hold", "holds_of"]
-
 
 @dataclass(slots=True)
 class Hold:

@@ -13,8 +13,6 @@ from tester.report.causes.steps import Step
 from tester.report.state.server_states import ServerStates
 from tester.report.state.write_times import is_change_of
 
-__all__ = ["log_text", "log_write"]
-
 
 def log_write(step: Step, change: Change, recording: Recording, states: ServerStates) -> Write | None:
     """Describes the log after `change` by `step`, and after the other writes with which the same event was handled.

@@ -17,15 +17,6 @@ from tester.trace.payload_decoding import err_of
 from tester.trace.run_elements import Call, Message, RunTrace
 from tester.trace.socket_exchanges import answers_of_a_session
 
-__all__ = [
-    "answerers",
-    "blamed_session",
-    "deciding_reply",
-    "last_timeout",
-    "named_events",
-    "span_of",
-]
-
 _MOST_PACKETS = 3
 
 

@@ -18,8 +18,6 @@ from labrpc.analysis.recording.recording import Change
 from labrpc.compiler.recorded_values import DECISION, condition_of, label_of, operands_of
 from tester.report.causes.steps import Step, Value, Values
 
-__all__ = ["decision_of", "is_object", "named_values", "outcome_of"]
-
 _CONSTANT = re.compile(r"[A-Z][A-Z_\d]*")
 _STRING = r"""(?:'(?:\\.|[^'\\])*'|"(?:\\.|[^"\\])*")"""
 _PLAIN_FIELD = re.compile(rf"{_STRING}|\b(?P<name>\w+)=(?P<value>b?{_STRING}|[\w.-]+|\(\))(?:, |$)")

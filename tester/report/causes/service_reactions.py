@@ -8,8 +8,6 @@ from __future__ import annotations
 from labrpc.analysis.recording.trail import Handed
 from tester.report.causes.steps import Step, Steps
 
-__all__ = ["handling_of_index"]
-
 _LONGEST_REACTION = 400
 
 

@@ -7,8 +7,6 @@ import ast
 from labrpc.analysis.recording.trail import Received
 from tester.report.causes.steps import Step
 
-__all__ = ["end_of_the_handler", "serves", "start_of_serving"]
-
 _SERVING = frozenset({"handle_request", "serve_forever"})
 """The methods of `socketserver` that call a handler."""
 _LISTENING = frozenset({"accept", "recvfrom", "select"})

@@ -24,8 +24,6 @@ from labrpc.compiler.recorded_lines import ENTER, LEAVE
 from labrpc.compiler.recorded_values import DECISION
 from tester.report.causes.code_facts import Code, CodeFacts
 
-__all__ = ["ANY_ITEM", "Frame", "Step", "Steps", "Value", "Values"]
-
 ANY_ITEM = "<any item>"
 _LONGEST_REACTION = 200
 _METHOD_OF_A_LOCK = re.compile(r"\w*(Lock|Mutex)\.\w+")

@@ -17,8 +17,6 @@ from tester.report.subjects.subject import Subject
 from tester.report.subjects.traffic import Exchange
 from tester.trace.run_elements import Call, Message
 
-__all__ = ["SubjectCode"]
-
 _MOST_STEPS = 400
 _MOST_CANDIDATES = 8
 

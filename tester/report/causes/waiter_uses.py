@@ -4,8 +4,6 @@ from __future__ import annotations
 
 from tester.report.causes.steps import Step
 
-__all__ = ["uses_of_the_waiter"]
-
 
 def uses_of_the_waiter(own_step: Step) -> list[Step]:
     """Returns the steps in which other threads used an item that the call around `own_step` writes, while it ran.

@@ -17,8 +17,6 @@ from tester.report.state.fields import TIMER
 from tester.report.state.server_states import ServerStates
 from tester.report.state.write_times import is_change_of
 
-__all__ = ["role_write_of", "writes_of"]
-
 _LONGEST = 44
 _UNREADABLE = re.compile(r"…|\d{10}|bytes>")
 """A value that has been cut, a random ID, or encoded data."""

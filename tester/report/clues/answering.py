@@ -17,13 +17,6 @@ from tester.trace.clerk_run import ClerkRequest
 from tester.trace.payload_decoding import err_of, member_name
 from tester.trace.run_elements import Call, Message
 
-__all__ = [
-    "answered_from_own_state",
-    "asked_all_at_once",
-    "refusal_forgotten",
-    "refused_what_it_did",
-]
-
 _AT_ONCE_NS = 1_000_000
 
 

@@ -23,8 +23,6 @@ from tester.report.clues.clue import Clue
 from tester.report.clues.relevance import Relevance
 from tester.report.topics import DIVERGED, FALSE_LEADER, NO_LEADER, STALLED, UNSPECIFIED, WRONG_RESULT
 
-__all__ = ["breach_clues", "can_explain"]
-
 _OF_A_VOTE = ONE_VOTE, VOTE_STAYS, VOTE_SAVED, OWN_VOTE_SAVED, RECOVERABLE, *FALSE_LEADER, *UNSPECIFIED
 """A lost vote makes logs diverge only by way of two leaders in one term, and the judge reports those first."""
 _OF_A_TERM = NEWER_TERM, TERM_SAVED, TELLS_ITS_TERM, FOLLOWS, KEEPS_ACKNOWLEDGED, STEADY_TERM, *NO_LEADER, *STALLED

@@ -9,8 +9,6 @@ from dataclasses import dataclass
 from labrpc.base.verdict import Rule
 from tester.report.case import Case
 
-__all__ = ["Clue", "Finder", "explains"]
-
 
 @dataclass(frozen=True)
 class Clue:

@@ -18,13 +18,6 @@ from tester.report.topics import STALLED, UNSPECIFIED
 from tester.trace.raft_exchanges import Append
 from tester.trace.run_elements import Message
 
-__all__ = [
-    "committed_too_early",
-    "entries_nobody_started",
-    "majority_without_effect",
-    "never_sent",
-]
-
 _LATE_NS = 150_000_000
 _OFTEN = 5
 

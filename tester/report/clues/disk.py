@@ -11,8 +11,6 @@ from tester.report.case import Case
 from tester.report.clues.clue import Clue, explains
 from tester.trace.run_elements import Message, Note
 
-__all__ = ["saved_before_the_answer"]
-
 
 class _Start(NamedTuple):
     """The event `order`, at `at` ns, after which a server had to save. `title` names it in a sentence."""

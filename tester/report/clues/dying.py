@@ -12,8 +12,6 @@ from tester.trace.raft_exchanges import INSTALL, METHODS, term_of
 from tester.trace.raft_run import RaftRun
 from tester.trace.run_elements import RAFT
 
-__all__ = ["before_the_death"]
-
 _JUST_NS = 50_000_000
 _LATE_NS = 100_000_000
 

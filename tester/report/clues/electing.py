@@ -19,19 +19,6 @@ from tester.trace.raft_exchanges import INSTALL, Append, Vote
 from tester.trace.raft_run import Incarnation, MessageArrival
 from tester.trace.run_elements import Message
 
-__all__ = [
-    "gave_up_leading",
-    "heard_only_snapshots",
-    "ignored_candidates",
-    "late_first_heartbeat",
-    "not_asked",
-    "pause_between_heartbeats",
-    "refused_without_reason",
-    "silent_after_a_restart",
-    "silent_candidates",
-    "simultaneous_elections",
-]
-
 _LATE_NS = 150_000_000
 _PATIENT_NS = 60_000_000
 """Every candidate can be assumed to wait at least this long for an answer."""

@@ -10,8 +10,6 @@ from tester.report.case import Case
 from tester.report.clues.clue import Clue, explains
 from tester.trace.run_elements import Message
 
-__all__ = ["command_moved", "snapshot_out_of_order"]
-
 
 @explains(IN_ORDER)
 def snapshot_out_of_order(run: Case) -> Iterator[Clue]:

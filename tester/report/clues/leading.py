@@ -21,17 +21,6 @@ from tester.trace.raft_exchanges import Append
 from tester.trace.raft_run import Incarnation
 from tester.trace.run_elements import Message
 
-__all__ = [
-    "acknowledged_sent_again",
-    "empty_snapshot",
-    "never_sent_to",
-    "other_snapshot_than_saved",
-    "own_term_at_an_old_index",
-    "snapshot_not_sent_again",
-    "snapshot_sent_again",
-    "two_terms_for_an_index",
-]
-
 _MOST_RESENT = 10
 _OFTEN = 5
 _LONG_NS = 1_000_000_000

@@ -13,8 +13,6 @@ from tester.report.topics import UNSPECIFIED
 from tester.trace.clerk_run import ClerkRequest, ClerkRun
 from tester.trace.run_elements import Call
 
-__all__ = ["freed_at_another_version", "lock_taken_wrongly", "same_name_in_two_clerks"]
-
 
 @explains(ONE_HOLDER, THREADS_SURVIVE, *UNSPECIFIED)
 def lock_taken_wrongly(run: Case) -> Iterator[Clue]:

@@ -16,8 +16,6 @@ from tester.report.topics import STALLED
 from tester.trace.raft_exchanges import Append
 from tester.trace.run_elements import Message
 
-__all__ = ["accepted_and_refused", "conflict_kept", "lost_own_entries", "refused_in_a_row", "skipped_entries"]
-
 _OFTEN = 5
 
 

@@ -27,8 +27,6 @@ from tester.report.clues.clue import Clue
 from tester.report.topics import NO_LEADER, STALLED
 from tester.trace.raft_exchanges import APPEND, INSTALL
 
-__all__ = ["Relevance"]
-
 _SHORTEST_WAIT_NS = 2_000_000_000
 """A verdict about progress is about at least this much time before the end of the run."""
 

@@ -7,8 +7,6 @@ from typing import NamedTuple
 
 from tester.trace.raft_exchanges import Append
 
-__all__ = ["Acknowledgement", "acknowledgements", "is_refused"]
-
 
 class Acknowledgement(NamedTuple):
     """`follower` accepted the log up to `log_index`. Its reply reached the leader at `at` ns, as event `order`."""

@@ -19,13 +19,6 @@ from tester.trace.raft_run import Incarnation, RaftRun
 from tester.trace.run_elements import Call, Note
 from tester.trace.snapshot_sources import SnapshotSource
 
-__all__ = [
-    "applied_too_early",
-    "first_command_after_restart",
-    "forgot_what_it_had_applied",
-    "refused_what_it_had_applied",
-]
-
 _HAD_DONE = {
     SnapshotSource.LEADER: "installed the leader's snapshot",
     SnapshotSource.DISK: "loaded its saved snapshot",

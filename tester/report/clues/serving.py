@@ -16,8 +16,6 @@ from tester.trace.operation_times import PUT, OperationTimes
 from tester.trace.payload_decoding import err_of
 from tester.trace.run_elements import Message, Note
 
-__all__ = ["mixed_get", "same_command_twice", "time_of_a_put"]
-
 
 def _accepted(run: Case, method: str) -> Iterator[tuple[Message, Message]]:
     """Yields (request, reply) for each call of `method` that was answered with OK, even if the reply was lost."""

@@ -17,8 +17,6 @@ from tester.trace.message_text import request_text
 from tester.trace.payload_decoding import err_of
 from tester.trace.run_elements import Message
 
-__all__ = ["harmful_replies", "what_it_keeps_asking"]
-
 _LAST_NS = 5_000_000_000
 
 

@@ -14,8 +14,6 @@ from tester.report.clues.clue import Clue, explains
 from tester.report.topics import UNSPECIFIED
 from tester.trace.run_elements import Message
 
-__all__ = ["misused_files"]
-
 
 @explains(WHOLE_FILES, OUTPUT_FILES, KEY_ONCE, RIGHT_LINES, ALL_KEYS, JOB_ENDS, THREADS_SURVIVE, *UNSPECIFIED)
 def misused_files(run: Case) -> Iterator[Clue]:

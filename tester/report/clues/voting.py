@@ -16,8 +16,6 @@ from tester.trace.raft_exchanges import Append, Vote, term_of
 from tester.trace.raft_run import Incarnation, RaftRun
 from tester.trace.run_elements import Message
 
-__all__ = ["answers_to_the_candidate", "between_two_votes", "election_after_a_refusal", "led_without_an_election"]
-
 _RACE_NS = 15_000_000
 
 

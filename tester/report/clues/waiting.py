@@ -16,8 +16,6 @@ from tester.trace.clerk_run import ClerkRequest
 from tester.trace.raft_exchanges import Append
 from tester.trace.run_elements import Call
 
-__all__ = ["equal_results", "what_a_clerk_hears", "what_a_submit_waits_for", "whose_result"]
-
 _LATEST = 40
 _MOST_KINDS = 3
 _LONG_NS = 1_000_000_000

@@ -24,8 +24,6 @@ from tester.report.causes.chain import ChainLine, Link
 from tester.report.drawings.diagram_layout import MARK, OMITTED
 from tester.report.drawings.sequence_diagram import call_style
 
-__all__ = ["code_lines"]
-
 _MARGIN = 8
 """The width of the column of line numbers."""
 _GAP = 2

@@ -24,8 +24,6 @@ from tester.report.compose.shortened_journal import shortened
 from tester.trace.journal_reader import read
 from tester.trace.run_elements import RunTrace
 
-__all__ = ["MOST_EVENTS", "Evidence"]
-
 MOST_EVENTS = 250_000
 
 _MOST_BYTES = 32 << 20

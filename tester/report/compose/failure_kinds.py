@@ -26,24 +26,6 @@ from tester.engine.risks import is_only_risk
 from tester.judge.old_verdicts import OLD
 from tester.report.topics import topic_of
 
-__all__ = [
-    "Difficulty",
-    "FailedRun",
-    "FailureKind",
-    "alike",
-    "easiest_first",
-    "group_by_kind",
-    "group_by_rule",
-    "kinds_text",
-    "length_of",
-    "of_the_code_itself",
-    "reported",
-    "rule_summary",
-    "rule_title",
-    "summary",
-    "test_of",
-]
-
 F = TypeVar("F")
 
 _SEEDS_SHOWN = 6

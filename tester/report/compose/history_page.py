@@ -13,8 +13,6 @@ from tester.report.compose.report import Report
 from tester.report.culprit import blamed_calls
 from tester.trace.run_elements import Call, RunTrace
 
-__all__ = ["history_page"]
-
 
 def history_page(report: Report) -> str:
     """Returns the page as HTML. The report must have a history."""

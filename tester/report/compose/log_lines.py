@@ -21,8 +21,6 @@ from labrpc.errors import UsageError
 from labrpc.wire.journal import Annotated, Booted, Printed, Reported
 from tester.trace.annotations import End, OpenAnnotations, duration_of
 
-__all__ = ["ESCAPES", "PRINTED", "LogLine", "Survey", "log_lines"]
-
 PRINTED = "print"
 """The topic of printed and logged lines."""
 

@@ -13,8 +13,6 @@ from tester.report.causes.influence import Influence
 from tester.report.clues.relevance import Relevance
 from tester.report.state.fields import TIMER
 
-__all__ = ["deciding_race", "relevant_races"]
-
 _NAME = re.compile(r"\w+")
 
 

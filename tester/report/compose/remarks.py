@@ -29,8 +29,6 @@ from tester.report.compose.relevant_races import deciding_race
 from tester.report.topics import topic_of
 from tester.trace.run_elements import RunTrace
 
-__all__ = ["Remark", "obstacles", "relevant_remarks", "remarked_events", "untold_warnings"]
-
 _MOST_EVENTS = 3
 """How many events of a finding or a clue the story tells. The most telling ones come first."""
 

@@ -44,8 +44,6 @@ from tester.report.story.events import Story
 from tester.report.story.selection import story_of
 from tester.trace.run_elements import Note, RunTrace
 
-__all__ = ["Report", "place_in", "whole_report"]
-
 _CHECK_S = 30.0
 """The time limit for checking the linearizability of the history that a page shows."""
 

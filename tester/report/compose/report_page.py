@@ -10,8 +10,6 @@ from tester.report.compose.report import Report
 from tester.report.drawings.html_page import page_html
 from tester.report.drawings.page_cause import PageCause
 
-__all__ = ["page_cause", "pages_of", "report_page"]
-
 
 def page_cause(report: Report) -> PageCause:
     """Returns the cause. As in the terminal, a fault in the way and an unnoticed exception precede the other clues."""

@@ -26,8 +26,6 @@ from tester.report.drawings.short_names import ShortNames
 from tester.report.omissions import CODE, STORY
 from tester.report.story.events import Story
 
-__all__ = ["Sections", "height", "remark", "story_lines", "title_line"]
-
 T = TypeVar("T")
 
 _MOST_OUTPUT = 300

@@ -11,8 +11,6 @@ from tester.report.compose.report import Report
 from tester.report.compose.report_sections import Sections, remark
 from tester.report.drawings.short_names import ShortNames
 
-__all__ = ["report_text"]
-
 _OUTPUT_LINES = 20
 _MOST_DECISIONS = 40
 _MOST_RACES = 2

@@ -34,8 +34,6 @@ from tester.judge.applied_commands import UNCHANGED_COMMAND
 from tester.judge.data_races import NO_RACE
 from tester.report.omissions import CODE, Omissions
 
-__all__ = ["RECORDED_EVENTS", "SecondRun", "is_repeatable", "is_worth_repeating", "second_run", "without_code"]
-
 RECORDED_EVENTS = 10_000
 """The code is recorded for at most this many events before the failure."""
 

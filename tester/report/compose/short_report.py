@@ -15,8 +15,6 @@ from tester.report.compose.report import Report
 from tester.report.compose.report_sections import Sections, remark
 from tester.report.drawings.short_names import ShortNames
 
-__all__ = ["short_report", "verdict_box"]
-
 _MOST_MORE = 12
 _MOST_DETAIL = 26
 _MOST_DECISIONS = 12

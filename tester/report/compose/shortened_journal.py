@@ -31,8 +31,6 @@ from labrpc.wire.journal import (
 )
 from tester.trace.run_elements import LEFT_OUT
 
-__all__ = ["shortened"]
-
 _LASTING = (Booted, Stopped, Faulted, Controlled, Returned, Reported)
 """These events change which hosts are up, cut off or busy. They are kept even in the middle of the journal."""
 

@@ -21,8 +21,6 @@ from tester.trace.faults import fault_of
 from tester.trace.payload_decoding import message_body
 from tester.trace.raft_exchanges import APPEND, INSTALL, VOTE
 
-__all__ = ["Sentence", "describe", "remaining_text"]
-
 _MOST_SHOWN = 40
 """Commands with more characters than this are cut off."""
 

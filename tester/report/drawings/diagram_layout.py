@@ -17,8 +17,6 @@ from labrpc.virtual.untrusted_child import harmless
 from tester.base.text import shortened
 from tester.report.story.events import ARROWS, Kind, Lane, Shape, Story, StoryEvent
 
-__all__ = ["FAILED", "MARK", "OMITTED", "Column", "Layout", "Row"]
-
 FAILED = "✗"
 MARK = "►"
 """Stands before the statement that made a row, and before that row if it is a write without a number."""

@@ -40,8 +40,6 @@ from tester.report.drawings.pictures.picture import Picture
 from tester.report.drawings.short_names import ShortNames
 from tester.trace.run_elements import RunTrace
 
-__all__ = ["page_html", "timeline_parts", "write_page"]
-
 _SCRIPTS = (
     "data.js",
     "view.js",

@@ -5,8 +5,6 @@ from __future__ import annotations
 from collections.abc import Iterable, Sequence
 from typing import NamedTuple
 
-__all__ = ["Wish", "spaced"]
-
 
 class Wish(NamedTuple):
     """Asks that some adjacent gaps be `width` columns wide in all. Gap 0 is the margin left of the first lane."""

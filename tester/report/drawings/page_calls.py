@@ -11,8 +11,6 @@ from tester.report.causes.chain import ChainLine, Link
 from tester.report.drawings.diagram_layout import MARK, OMITTED
 from tester.report.drawings.page_cause import PageCause
 
-__all__ = ["calls_html"]
-
 # Every failure gets a page, and loading a whole lexer would take longer than drawing these few lines.
 _TOKEN = re.compile(
     rf"""(?P<string>"(?:\\.|[^"\\])*"|'(?:\\.|[^'\\])*')

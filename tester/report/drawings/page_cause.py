@@ -17,8 +17,6 @@ from tester.report.causes.find_causes import Causes
 from tester.report.story.events import Story
 from tester.trace.source_lines import SourceLines
 
-__all__ = ["NO_CAUSE", "PageCause", "cause_of"]
-
 
 class PageCause(Struct, frozen=True, kw_only=True):
     """What a page shows of the cause. A kept failure stores it, for pages that are made later.

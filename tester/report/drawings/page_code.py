@@ -9,8 +9,6 @@ from labrpc.analysis.recording.recording import Origin, Recording
 from tester.report.drawings.page_data import Interned
 from tester.trace.source_lines import SourceLines
 
-__all__ = ["code_of"]
-
 
 def code_of(recording: Recording | None, hosts: Sequence[str]) -> dict[str, Any] | None:
     """Returns the page's data about the code, ready for JSON, or None without a recording.

@@ -27,8 +27,6 @@ from tester.report.drawings.page_states import log_changes, role_bars
 from tester.trace.message_text import KINDS, call_text, fields_of, kind_of, label_of, loss_text, words
 from tester.trace.run_elements import Band, Call, Message, RunTrace
 
-__all__ = ["Interned", "data_of"]
-
 _NOTE_KINDS: Final = ("boot", "crash", "shutdown", "save", "saved", "apply", "snapshot", "print", "annotate", "report")
 
 _MOST_CHARACTERS = 2000

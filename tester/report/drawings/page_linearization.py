@@ -14,11 +14,10 @@ from tester.base.text import shortened
 from tester.judge.history_clock import CallFinder
 from tester.porcupine.evidence.explain import explanation_in_seconds
 from tester.porcupine.evidence.linearization_info import LinearizationInfo
-from tester.porcupine.model import Model, NondeterministicModel, Operation
+from tester.porcupine.model import Model, NondeterministicModel
+from tester.porcupine.operation_timeline import Operation
 from tester.trace.message_text import words
 from tester.trace.run_elements import Call
-
-__all__ = ["order_of"]
 
 _MOST_CHARACTERS = 240
 """Longer descriptions of a state are cut off."""

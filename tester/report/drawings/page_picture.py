@@ -8,8 +8,6 @@ from rich.segment import Segment
 from tester.base.pages.markup import Markup, join, tag
 from tester.report.drawings.pictures.picture import Picture
 
-__all__ = ["picture_html"]
-
 
 def picture_html(picture: Picture) -> Markup:
     console = Console()

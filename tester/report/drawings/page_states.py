@@ -17,8 +17,6 @@ from tester.report.story.roles import shown_by_messages
 from tester.trace.raft_run import RaftRun
 from tester.trace.run_elements import RoleSpan, RunTrace
 
-__all__ = ["LogChange", "RoleBar", "log_changes", "role_bars"]
-
 _HIGHEST_INDEX = 1_000_000
 """A higher index is a mistake of the code under test, and is not drawn."""
 

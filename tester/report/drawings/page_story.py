@@ -18,8 +18,6 @@ from tester.base.pages.markup import Markup, tag
 from tester.report.drawings.diagram_layout import Layout, Row
 from tester.report.story.events import Kind, Shape, Story, StoryEvent
 
-__all__ = ["MOST_COLUMNS", "story_html"]
-
 MOST_COLUMNS = 7
 """Gives each server of the largest Raft tests its own lane. More would not fit beside the code on a laptop."""
 

@@ -45,8 +45,6 @@ from labrpc.base.verdict import Verdict
 from tester.trace.message_text import call_text, fields_of, kind_of, label_of, words
 from tester.trace.run_elements import Message, RunTrace
 
-__all__ = ["trace_events", "trace_lines"]
-
 _RUN: Final = ""
 _NETWORK: Final = "network"
 

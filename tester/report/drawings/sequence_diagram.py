@@ -28,8 +28,6 @@ from tester.report.drawings.diagram_layout import Column, Layout, Row
 from tester.report.drawings.lane_spacing import Wish, spaced
 from tester.report.story.events import Kind, Shape, Story, StoryEvent
 
-__all__ = ["FAILURE", "call_style", "diagram_lines", "listing_lines"]
-
 FAILURE, _CAUSE = "bold red", "bold cyan"
 """The styles of the failure, and of the first call that led to it. Nothing else in a report is as loud."""
 

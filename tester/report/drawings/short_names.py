@@ -22,8 +22,6 @@ from tester.report.drawings.pictures.picture import Picture
 from tester.report.story.events import Story
 from tester.trace.run_elements import RunTrace
 
-__all__ = ["ShortNames"]
-
 _ID = re.compile(
     r"""(?<![\w.…])
     (?: \d{10,64}

@@ -14,8 +14,6 @@ from labrpc.virtual.untrusted_child import harmless
 from tester.base.text import shortened, some
 from tester.trace.source_lines import SourceLines
 
-__all__ = ["watch_lines"]
-
 
 def watch_lines(
     recording: Recording, names: Sequence[str], *, width: int, hosts: Collection[str], start: int, end: int | None

@@ -10,8 +10,6 @@ from typing import NamedTuple
 
 from tester.base.text import some
 
-__all__ = ["SourceFile", "is_edited_in", "note_on_changes"]
-
 
 class SourceFile(NamedTuple):
     """The path and the hash of a file under test, as it was in a run.

@@ -35,8 +35,6 @@ from tester.report.drawings.page_cause import NO_CAUSE, PageCause
 from tester.report.saved.changed_sources import SourceFile, note_on_changes
 from tester.report.saved.folder import CAUSE, FOLDER, JOURNAL, RECORDING, Failure, failure_in, kept
 
-__all__ = ["KeptRun", "find_run", "hosts_named", "load", "period_ns"]
-
 
 @dataclass(frozen=True)
 class KeptRun:

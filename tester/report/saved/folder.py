@@ -45,21 +45,6 @@ from tester.report.compose.report import Report
 from tester.report.compose.report_page import page_cause, pages_of
 from tester.report.saved.changed_sources import SourceFile
 
-__all__ = [
-    "CAUSE",
-    "FOLDER",
-    "JOURNAL",
-    "MOST_KEPT",
-    "RECORDING",
-    "Failure",
-    "Kept",
-    "failure_in",
-    "folder_name",
-    "keep",
-    "kept",
-    "write_run",
-]
-
 FOLDER = Path(".raftlab") / "failures"
 """Relative to pytest's root folder."""
 

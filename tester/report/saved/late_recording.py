@@ -27,8 +27,6 @@ from tester.engine.pytest_command import start_pytest
 from tester.report.saved.find_run import KeptRun
 from tester.report.saved.folder import CAUSE, RECORDING, Failure, kept
 
-__all__ = ["allow_late_recording", "record_if_missing"]
-
 _LIMIT_S = 600
 _REPLACED_FILES = "report.txt", "timeline.html", CAUSE, RECORDING
 """The recording comes last, so that an interrupted command leaves a run that still counts as unrecorded."""

@@ -17,8 +17,6 @@ from labrpc.analysis.recording.recording import NOT_LEADER, Variable
 from tester.trace.raft_exchanges import Append, Vote
 from tester.trace.raft_run import RaftRun
 
-__all__ = ["TIMER", "ScalarFields", "agreed", "has_usual_name"]
-
 TIMER = re.compile(r"timeout|timer|deadline|elapsed|countdown|tick(?!et)", re.IGNORECASE)
 """Occurs in the name of a timer. A timer that counts ticks or milliseconds cannot be recognised by its type."""
 

@@ -16,8 +16,6 @@ from labrpc.analysis.recording.raft_samples import Anchor, EntryList, Sample
 from labrpc.analysis.recording.recording import Log, Variable
 from tester.report.state.fields import agreed, has_usual_name
 
-__all__ = ["LogFields"]
-
 _NEARLY_ALL = 0.9
 """An anchor can be wrong, for example if the test has started the same command twice."""
 _SHIFTS = range(-1, 3)

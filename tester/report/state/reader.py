@@ -13,8 +13,6 @@ from tester.report.state.write_times import WriteTimes
 from tester.trace.raft_run import RaftRun
 from tester.trace.run_elements import RunTrace
 
-__all__ = ["read_states"]
-
 
 def read_states(recorder: Recorder, trace: RunTrace) -> None:
     """Fills in `states`, `restarted_copies` and `attributes` of the recorder's recording, up to the end of `trace`."""

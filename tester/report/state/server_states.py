@@ -9,8 +9,6 @@ from collections.abc import Iterator, Sequence
 from labrpc.analysis.recording.recording import NOT_LEADER, Recording, ServerState
 from tester.trace.run_elements import ROLE_NAMES, RunTrace
 
-__all__ = ["ServerStates", "add_recording", "standing"]
-
 _ROLE_NAMES = {**ROLE_NAMES, NOT_LEADER: "not leader"}
 
 

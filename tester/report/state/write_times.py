@@ -10,8 +10,6 @@ from msgspec.structs import replace
 
 from labrpc.analysis.recording.recording import Change, Recording, ServerState, Variable
 
-__all__ = ["WriteTimes", "is_change_of"]
-
 _SCALARS = Variable.ROLE, Variable.TERM, Variable.VOTE, Variable.COMMIT
 
 

@@ -17,8 +17,6 @@ from tester.trace.packet_text import is_control_packet
 from tester.trace.raft_exchanges import APPEND
 from tester.trace.run_elements import Message, RunTrace
 
-__all__ = ["add_roles", "folds", "move_overtaken_arrows"]
-
 _FOLDED_NS = 250_000_000
 """A longer time between two events gets a row of its own."""
 

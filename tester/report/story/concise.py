@@ -19,8 +19,6 @@ from tester.report.subjects.subject import Subject
 from tester.report.subjects.traffic import Exchange
 from tester.trace.shard_moves import INSTALL
 
-__all__ = ["concise_events", "with_group_lanes"]
-
 
 class _Row(NamedTuple):
     """`exchange` is set if the row stands for a request together with its answer."""

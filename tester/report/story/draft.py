@@ -23,8 +23,6 @@ from tester.trace.raft_exchanges import Append, Vote, exchange_of
 from tester.trace.run_elements import Band, Call, Message, Note, RunTrace
 from tester.trace.socket_exchanges import outline_of_a_session
 
-__all__ = ["Draft"]
-
 _MOST_ATTEMPTS = 3
 
 

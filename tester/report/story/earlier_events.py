@@ -17,8 +17,6 @@ from tester.report.topics import FALSE_LEADER
 from tester.trace.raft_exchanges import Append
 from tester.trace.run_elements import Note
 
-__all__ = ["add_earlier_events"]
-
 _MOST_VERSIONS = 2
 """How many different entries at the verdict's index are told."""
 _MOST_APPLIES = 3

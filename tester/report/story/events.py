@@ -6,8 +6,6 @@ from enum import StrEnum
 
 from msgspec import Struct
 
-__all__ = ["ARROWS", "Kind", "Lane", "Shape", "Story", "StoryEvent", "in_order"]
-
 
 class Kind(StrEnum):
     MESSAGE = "message"

@@ -20,8 +20,6 @@ from tester.trace.payload_decoding import err_of
 from tester.trace.raft_exchanges import Append, Vote, exchange_of
 from tester.trace.run_elements import RAFT, Message, RoleSpan
 
-__all__ = ["add_futile_attempts"]
-
 _SECOND = 1_000_000_000
 _FEWEST_ROUNDS = 3
 _SMALL_CLUSTER = 3

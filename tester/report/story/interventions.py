@@ -19,8 +19,6 @@ from tester.report.story.events import Kind, StoryEvent, in_order
 from tester.trace.faults import HOLD, PAUSE, POWER_LOSS, fault_of
 from tester.trace.run_elements import Band, Call, Interval, Message
 
-__all__ = ["add_interventions", "add_release_of"]
-
 _RELEASE = fault_of("released message")
 _RETURN_NS = 1_000_000
 """A call returns within this time of the arrival of its reply."""

@@ -13,8 +13,6 @@ from tester.trace.payload_decoding import err_of
 from tester.trace.raft_exchanges import METHODS, PRE_VOTE_FLAGS, Append, Snapshot, Vote, exchange_of, term_of
 from tester.trace.run_elements import Message
 
-__all__ = ["BRIEF", "Detail", "indices", "label", "set_fields"]
-
 _MOST_TERMS = 3
 _MOST_ADDED_FIELDS = 3
 _LONGEST = 64

@@ -14,8 +14,6 @@ from tester.report.story.events import Kind, Lane, Shape, Story, StoryEvent, in_
 from tester.trace.faults import PAUSE, Blocks
 from tester.trace.run_elements import RunTrace
 
-__all__ = ["LaneStates"]
-
 _SHAPES = {"C": Shape.CANDIDATE, "L": Shape.LEADER}
 
 

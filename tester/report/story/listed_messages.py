@@ -17,8 +17,6 @@ from tester.trace.packet_text import grpc_frame_of, packet_of, packet_sentence
 from tester.trace.raft_exchanges import Append, Vote, exchange_of
 from tester.trace.run_elements import RAFT, Message, RunTrace
 
-__all__ = ["listed_messages"]
-
 _USUAL, _ALL = Detail(term=True), Detail(term=True, log=True, commit=True)
 
 

@@ -25,8 +25,6 @@ from tester.trace.raft_exchanges import APPEND, INSTALL
 from tester.trace.raft_run import MessageArrival
 from tester.trace.run_elements import Call, Note, Progress, RoleSpan, RunTrace
 
-__all__ = ["LAST_EVENTS", "commits", "events_of", "listing_of", "role_changes"]
-
 LAST_EVENTS = 50
 """How many events are listed if the user has chosen no period."""
 

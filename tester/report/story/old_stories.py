@@ -10,8 +10,6 @@ from tester.report.story.lanes import LaneStates
 from tester.report.story.roles import shown_by_messages
 from tester.trace.run_elements import RunTrace
 
-__all__ = ["without_guesses"]
-
 
 def without_guesses(story: Story, trace: RunTrace) -> Story:
     """Keeps every row, but says only what the messages show. Returns a newer story as it is."""

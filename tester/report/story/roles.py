@@ -10,8 +10,6 @@ from tester.report.story.events import Kind, StoryEvent
 from tester.trace.raft_exchanges import pre_vote_term
 from tester.trace.run_elements import Message, RoleSpan, RunTrace
 
-__all__ = ["RoleChange", "role_changes_in", "shown_by_messages"]
-
 
 class RoleChange(NamedTuple):
     """From `at` ns on, `host` has or acts in another role or term. `old_role` is "" or "-" if it has just started."""

@@ -41,8 +41,6 @@ from tester.report.subjects.choice import subject_of
 from tester.report.topics import STALLED
 from tester.trace.run_elements import Call, Note
 
-__all__ = ["story_of"]
-
 _LAST_EVENTS = 5
 """How many of a run's last events are told if nothing else leads to any."""
 

@@ -16,8 +16,6 @@ from tester.trace.payload_decoding import err_of, member_name
 from tester.trace.run_elements import Message
 from tester.trace.shard_moves import move_of
 
-__all__ = ["is_a_read", "service_label", "value_text"]
-
 _LONGEST_VALUE = 20
 
 

@@ -19,8 +19,6 @@ from tester.report.story.labels import Detail, label
 from tester.report.story.wording import LATE_NS
 from tester.trace.run_elements import Message, Note
 
-__all__ = ["add_shown_calls"]
-
 
 class _Row(NamedTuple):
     """An event of a call. `site` is the statement that made it, or "" if the call only handles it."""

@@ -11,8 +11,6 @@ from tester.report.story.draft import Draft
 from tester.report.story.events import Kind, StoryEvent
 from tester.report.subjects.subject import Subject
 
-__all__ = ["add_subject"]
-
 _LONGEST_CHANGE = 40
 _ID = re.compile(r"[\da-f-]{12,}")
 _NEXT_ITEM = re.compile(r", (?=\w+(?:\[[^]]*\])* (?:=|is) )")

@@ -19,8 +19,6 @@ from tester.report.subjects.traffic import Exchange, atoms_of, deciding_exchange
 from tester.report.subjects.transaction import Transaction
 from tester.trace.run_elements import RAFT, STORE, Call
 
-__all__ = ["subject_of"]
-
 
 def subject_of(run: Case) -> Subject | None:
     """Returns None for a failure of Raft, and for a service whose messages the lab does not know."""

@@ -14,8 +14,6 @@ from tester.report.subjects.subject import ServiceCase, Subject, Table
 from tester.report.subjects.traffic import Exchange
 from tester.trace.message_text import words
 
-__all__ = ["Configuration", "configurations_in", "is_stored"]
-
 _SERIALIZED = re.compile(r"\[\d+,\[[\d,]+\],\{[^{}]*\}\]")
 _MOST_VERSIONS = 4
 

@@ -11,8 +11,6 @@ from tester.judge.job_output import ALL_KEYS
 from tester.report.subjects.subject import ServiceCase, Subject
 from tester.report.subjects.traffic import Exchange
 
-__all__ = ["File"]
-
 _MOST_VERSIONS = 2
 
 

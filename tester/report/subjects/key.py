@@ -9,8 +9,6 @@ from tester.report.subjects.subject import ServiceCase, Subject, Table
 from tester.report.subjects.traffic import Exchange
 from tester.trace.message_text import words
 
-__all__ = ["Key", "Lock"]
-
 
 class Key(Subject):
     """A key was last right after the last put that succeeded before the blamed operation began."""

@@ -13,8 +13,6 @@ from tester.report.subjects.subject import ServiceCase, Subject, Table
 from tester.report.subjects.traffic import Exchange
 from tester.trace.shard_moves import DELETE, FREEZE, INSTALL
 
-__all__ = ["DONE", "Shard"]
-
 DONE = {FREEZE: "frozen", INSTALL: "installed", DELETE: "deleted"}
 """The steps of a move, in their order."""
 

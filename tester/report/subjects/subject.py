@@ -13,8 +13,6 @@ from tester.report.subjects.traffic import Exchange, without_leader_search
 from tester.report.topics import topic_of
 from tester.trace.run_elements import Call, RunTrace
 
-__all__ = ["ServiceCase", "Subject", "Table"]
-
 
 class ServiceCase(NamedTuple):
     """The requests and calls of a failed run of a service.

@@ -15,17 +15,6 @@ from tester.trace.payload_decoding import err_of
 from tester.trace.run_elements import RAFT, STORE, Call, Message, RunTrace
 from tester.trace.shard_moves import Move, move_of
 
-__all__ = [
-    "Exchange",
-    "atoms_of",
-    "deciding_exchange",
-    "exchanges_in",
-    "fields_in",
-    "is_id",
-    "name_of",
-    "without_leader_search",
-]
-
 _GIVEN_METHODS = "get", "put", "freeze", "install", "delete"
 _SMALLEST_ID = 10**6
 _SHORTEST_ID = 12

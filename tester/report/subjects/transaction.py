@@ -13,8 +13,6 @@ from tester.report.subjects.traffic import Exchange, atoms_of, deciding_exchange
 from tester.trace.message_text import words
 from tester.trace.run_elements import Call
 
-__all__ = ["Transaction"]
-
 
 class Transaction(Subject):
     """A key was last right before the commits that the verdict names, or else before the last commit on that key."""

@@ -9,8 +9,6 @@ from pathlib import Path
 
 from tests.harness.docs.documents import DOCS
 
-__all__ = ["ANSWERS", "answers_in", "files_with_answers", "plain", "questions_in"]
-
 ANSWERS = DOCS / "teaching" / "answers"
 
 _NOT_PROSE = re.compile(r"^```.*?^```$|<!--.*?-->", re.MULTILINE | re.DOTALL)

@@ -41,24 +41,6 @@ from types import MappingProxyType
 
 from tests.harness.own_pytest import outside_of_pytest
 
-__all__ = [
-    "DOCS",
-    "GALLERY",
-    "OWN",
-    "PAGES",
-    "ROOT",
-    "Block",
-    "Command",
-    "blocks_of",
-    "check",
-    "commands_of",
-    "differs",
-    "of_kind",
-    "run",
-    "same",
-    "settings",
-]
-
 ROOT = Path(__file__).parents[3]
 DOCS = ROOT / "docs"
 GALLERY = DOCS / "gallery"

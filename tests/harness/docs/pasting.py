@@ -12,8 +12,6 @@ import pytest
 
 from tests.harness.docs.documents import blocks_of, commands_of
 
-__all__ = ["AT_THE_PROMPT", "commands_in", "misread", "paste"]
-
 AT_THE_PROMPT = {"bash": ["--norc", "--noediting", "-i"], "zsh": ["-f", "-i", "+Z"]}
 """The options under which each shell reads its input as typed, with no user's settings."""
 

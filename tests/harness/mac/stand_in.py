@@ -12,8 +12,6 @@ from pathlib import Path
 
 from tests.harness.own_pytest import outside_of_pytest
 
-__all__ = ["Mac", "make_mac"]
-
 
 @dataclass(frozen=True)
 class Mac:

@@ -9,8 +9,6 @@ from pathlib import Path
 
 from tests.harness.docs.documents import blocks_of
 
-__all__ = ["follow_handout_0"]
-
 
 def follow_handout_0(lab: Path) -> None:
     page, file = lab / "docs/handouts/0.md", lab / "raft/raft.py"

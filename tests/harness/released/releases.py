@@ -38,8 +38,6 @@ import pytest
 
 from tests.harness.conftest import ROOT
 
-__all__ = ["COMMITS", "WITH_SAMPLES", "assert_contains", "check_out", "hand_ins_of", "rows_of", "unpack"]
-
 COMMITS = {
     "0.3.0": "b5663fab644e47663cce04b470e157a9b42cc06c",
     "0.4.0": "5b1aa0b3a2e5aef1210adc189eb3d1b2e8b6f0cd",

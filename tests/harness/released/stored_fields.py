@@ -21,7 +21,7 @@ from tester.base import course_parts
 from tester.course.grading.scores import Scale
 from tester.course.settings import instructor_table
 from tester.course.settings.arrival import Arrival
-from tester.course.settings.course_rules import LateRule, TestRule
+from tester.course.settings.point_rules import LateRule, TestRule
 from tester.engine.shrinking import shrunk_run_file
 from tester.engine.status import Status
 from tester.histories.history_file import Line

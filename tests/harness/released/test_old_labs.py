@@ -11,7 +11,8 @@ from pathlib import Path
 
 import pytest
 
-from tester.course.update.marker import MARKER, marker_in
+from raftlab.labs import MARKER
+from tester.course.update.marker import marker_in
 from tester.course.update.released_copies import COPIES
 from tester.course.update.student_tree import last_marker
 from tests.harness.conftest import ROOT

@@ -20,7 +20,8 @@ from tester.base.course_parts import active_course
 from tester.course.grading.grades_database import Store
 from tester.course.grading.scores import PartScore, SubmissionScore
 from tester.course.settings.course_file import NO_COURSE
-from tester.course.settings.course_rules import LateRule, rules_of
+from tester.course.settings.course_rules import rules_of
+from tester.course.settings.point_rules import LateRule
 from tester.course.submission.submission import Submission
 from tester.instructor.course_folder.course_secret import guard_secret
 from tester.instructor.course_folder.stored_runs import GRADED_POLICIES, with_stored_runs

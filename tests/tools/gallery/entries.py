@@ -9,8 +9,6 @@ from msgspec import Struct
 from labrpc.errors import UsageError
 from tester.base.stored_files import load
 
-__all__ = ["GalleryEntry", "chosen", "load_entries"]
-
 
 class GalleryEntry(Struct, frozen=True, forbid_unknown_fields=True):
     """The description of one mistake in entries.toml.

@@ -29,8 +29,6 @@ from tester.report.drawings.sequence_diagram import diagram_lines
 from tests.tools.first import first
 from tests.tools.gallery.entries import GalleryEntry
 
-__all__ = ["SEEDS", "WIDTH", "Exhibit", "Progress", "catch", "replay"]
-
 Progress = Callable[[str], None]
 """Called with a short text about the progress of a search."""
 

@@ -24,8 +24,6 @@ from tests.tools.gallery.exhibit import Exhibit, Progress, catch, replay
 from tests.tools.gallery.pages import INDEX, index, pages
 from tests.tools.program import app_of
 
-__all__ = ["app"]
-
 FOLDER = Path("docs") / "gallery"
 _ENTRIES = FOLDER / "entries.toml"
 _COMMAND = "python -m tests.tools.gallery"

@@ -12,8 +12,6 @@ from tests.tools.gallery.exhibit import WIDTH, Exhibit
 from tests.tools.markdown import escaped
 from tests.tools.terminal_svg import svg
 
-__all__ = ["INDEX", "index", "pages"]
-
 INDEX = "README.md"
 
 _PLANTED = ".raftlab/planted"

@@ -18,8 +18,6 @@ import msgspec
 from labrpc.storage.files import replacing
 from tester.engine.result import Result
 
-__all__ = ["Known", "Results", "StoredRun", "Subject"]
-
 
 class StoredRun(Result, frozen=True):
     """The result of running one test under one seed."""

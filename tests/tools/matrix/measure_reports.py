@@ -22,8 +22,6 @@ from tests.tools.matrix.mutant_result import MutantResult
 from tests.tools.matrix.planned_runs import keys_of_tests
 from tests.tools.matrix.report_figures import ReportFigures, figures_of, printed_report
 
-__all__ = ["with_reports"]
-
 _Kept = dict[str, tuple[str, ReportFigures]]
 """Maps each mutant's name to (cache key, figures). The key covers the code, the test, the seed and the schedule."""
 

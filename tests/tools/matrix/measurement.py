@@ -12,8 +12,6 @@ from pathlib import Path
 
 from labrpc.base.lab_version import lab_version
 
-__all__ = ["Measurement"]
-
 
 @dataclass(frozen=True)
 class Measurement:

@@ -15,8 +15,6 @@ from tests.tools.matrix.kept_results import Known, StoredRun
 from tests.tools.matrix.planned_runs import PlannedRuns
 from tests.tools.matrix.report_figures import ReportFigures
 
-__all__ = ["Catch", "MutantResult"]
-
 
 @dataclass(frozen=True)
 class Catch:

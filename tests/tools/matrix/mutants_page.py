@@ -16,8 +16,6 @@ from tests.tools.matrix.measurement import Measurement
 from tests.tools.matrix.mutant_result import MutantResult
 from tests.tools.matrix.report_figures import COLUMNS, ReportSummary
 
-__all__ = ["SURVIVES", "page", "rates", "report_summaries", "table"]
-
 SURVIVES = "survives"
 
 _MOST_TESTS = 3

@@ -15,8 +15,6 @@ from labrpc.simulation.disturbance import check_schedule
 from tester.clusters.run import Options
 from tester.parts import PARTS
 
-__all__ = ["Fresh", "Page", "Runs", "Schedule", "Workers", "check_arguments", "command_words"]
-
 Runs = Annotated[
     int,
     typer.Option(min=1, help="How many times to run each test. The runs use the seeds 1, 2, 3 and so on.", metavar="N"),

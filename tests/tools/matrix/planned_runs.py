@@ -16,8 +16,6 @@ from tester.engine.graded import graded_parts, graded_tests
 from tester.instructor.samples.planted_changes import Planted
 from tests.tools.matrix.kept_results import Known, StoredRun, Subject
 
-__all__ = ["WORKER", "Group", "PlannedRuns", "key_of", "keys_of_tests", "order", "worker_imports"]
-
 WORKER = "tests.tools.matrix.worker"
 """The module that the worker processes run."""
 _WORKER_FILE = Path(__file__).with_name("worker.py")

@@ -26,8 +26,6 @@ from tester.instructor.samples.planted_changes import ChangedSolution
 from tester.report.compose.report_sections import height
 from tester.trace.source_lines import SourceLines
 
-__all__ = ["COLUMNS", "FaultyLines", "ReportFigures", "ReportSummary", "faulty_lines", "figures_of", "printed_report"]
-
 COLUMNS = 100
 
 _SITE = re.compile(r'([\w/.-]+\.py)(?::|", line )(\d+)')

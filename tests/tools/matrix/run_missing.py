@@ -19,14 +19,13 @@ from rich.console import Console
 
 from labrpc.errors import HarnessError, UsageError
 from tester.course.commands import say, say_stopped
-from tester.course.grading.jobs_and_outcomes import Job
-from tester.course.grading.worker_pool import Limits, LocalPool, Lost, Task, Worker
+from tester.course.grading.jobs_and_outcomes import Job, Task
+from tester.course.grading.worker_pool import LocalPool, Worker
 from tester.engine import code_fingerprint as fingerprint
+from tester.engine.pool import Limits, Lost
 from tester.engine.progress_line import ProgressLine
 from tests.tools.matrix.kept_results import Known, Results, StoredRun
 from tests.tools.matrix.planned_runs import WORKER, PlannedRuns, key_of, keys_of_tests
-
-__all__ = ["CONTINUES", "run_missing"]
 
 CONTINUES = "stopped; the results are saved, and the same command, without --fresh, continues from there"
 

@@ -15,8 +15,6 @@ from tester.engine.attempt import execute
 from tester.engine.result import Result
 from tester.engine.run_spec import RunSpec
 
-__all__ = ["CPU_LIMIT_S"]
-
 CPU_LIMIT_S = 120.0
 """The CPU time that one run may take: a mutant may loop forever."""
 

@@ -36,8 +36,6 @@ from tester.instructor.release.solution_lines import stop_if_wrong
 from tester.instructor.release.students_tree import course_warnings
 from tester.parts import PARTS
 
-__all__ = ["register"]
-
 _STAMP = '<meta name="course" content="{} {}">'
 
 

@@ -8,8 +8,6 @@ from typing import NamedTuple
 
 from tester.instructor.release.handout_headers import handout_of
 
-__all__ = ["GUIDE", "THE_PARTS", "Entry", "students_menu"]
-
 GUIDE = "guides/student"
 """The page that students read first. It stands above the menu."""
 

@@ -29,8 +29,6 @@ from tester.instructor.release.page_links import WEB_ADDRESS, target_of
 from tester.instructor.release.schedule import Assignment
 from tester.parts import PARTS
 
-__all__ = ["ATTACHMENTS", "GENERATOR", "Pages", "light", "name_of", "place_on_site"]
-
 ATTACHMENTS = "files"
 
 GENERATOR = '<meta name="generator" content="tester handouts">'

@@ -10,8 +10,6 @@ from typing import NamedTuple
 from labrpc.errors import UsageError
 from tester.instructor.release.handouts.pages import Pages, name_of
 
-__all__ = ["Printer", "Printout", "pdf_files", "weasy_printer"]
-
 _LINE_HEIGHTS = (1.4, 1.34, 1.28, 1.48, 1.22, 1.56)
 """The line heights that are tried, in this order. The tighter ones save a page, and the wider ones fill it."""
 

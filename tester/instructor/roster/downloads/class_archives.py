@@ -13,8 +13,8 @@ from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from pathlib import Path
 
+from raftlab.handed_in import ARCHIVES
 from tester.course.submission.folders_and_archives import (
-    ARCHIVES,
     MOST_ARCHIVE,
     MOST_FILE,
     FileType,
@@ -22,11 +22,9 @@ from tester.course.submission.folders_and_archives import (
     SubmissionSource,
     archive_source,
 )
-from tester.course.submission.graded_files import checked, is_passed_over, plain_path
-from tester.course.submission.submission_names import PACKAGES
+from tester.course.submission.member_paths import checked, is_passed_over, plain_path
 from tester.instructor.roster.downloads.download_names import is_download
-
-__all__ = ["ClassArchive"]
+from tester.parts import PACKAGES
 
 _MOST_WRAPPERS = 3
 _DEEPEST = 2

@@ -7,8 +7,6 @@ from collections.abc import Iterable
 from tester.instructor.platforms import canvas, classroom50, github, gradescope, moodle
 from tester.instructor.platforms.owner import Owner
 
-__all__ = ["is_download", "owners_in"]
-
 
 def owners_in(names: Iterable[str], folder: str = "") -> dict[str, Owner]:
     """Maps each file name in `names` to the file's owner. Names that fit no course system's pattern are left out.

@@ -16,8 +16,6 @@ from tester.instructor.platforms.owner import Owner
 from tester.instructor.roster.downloads.download_names import owners_in
 from tester.instructor.roster.downloads.one_for_each_student import Taken
 
-__all__ = ["CANVAS", "STEPS", "Id", "Identity", "Spelling", "identity_of", "owner_of", "spellings", "team_spelling"]
-
 Id = tuple[str, str]
 """An id of a student as (kind, value), such as ("sid", "12345").
 

@@ -24,8 +24,6 @@ from tester.instructor.platforms import canvas, gradescope, moodle
 from tester.instructor.roster.downloads.students_in_list import EXPORTED, TEAM, WHO, name_in
 from tester.instructor.spreadsheets.spreadsheet import SheetRow, Table, read_table
 
-__all__ = ["EXTENSION", "LateList", "due_of", "extension_in", "has_no_submission", "read_late_list", "remarks"]
-
 _MOST_DAYS = 10_000
 
 EXTENSION = "extension"

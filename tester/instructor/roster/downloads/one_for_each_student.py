@@ -14,8 +14,6 @@ from tester.course.submission.submission import Refusal, Submission
 from tester.course.submission.submission_names import readable, safe_name
 from tester.instructor.platforms.owner import Owner
 
-__all__ = ["Taken", "one_for_each_student", "one_of"]
-
 
 @dataclass(frozen=True)
 class Taken:

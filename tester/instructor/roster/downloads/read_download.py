@@ -28,12 +28,9 @@ from tester.course.submission.folders_and_archives import (
     plain_name,
 )
 from tester.course.submission.git_repositories import GitSource, git_folder
-from tester.course.submission.graded_files import (
-    OTHER_ARCHIVES,
-    is_passed_over,
-    one_line,
-)
+from tester.course.submission.graded_files import OTHER_ARCHIVES, one_line
 from tester.course.submission.limited_process import Overrun, apart
+from tester.course.submission.member_paths import is_passed_over
 from tester.course.submission.read_submission import (
     differing_files,
     in_child,
@@ -47,7 +44,7 @@ from tester.course.submission.read_submission import (
 )
 from tester.course.submission.skeleton import skeleton
 from tester.course.submission.submission import Refusal, Submission
-from tester.course.submission.submission_names import PACKAGES, folder_list, readable
+from tester.course.submission.submission_names import folder_list, readable
 from tester.course.submission.untidy_work import BUNDLE
 from tester.instructor.platforms.gradescope import METADATA, submitters_in
 from tester.instructor.platforms.owner import Owner
@@ -55,13 +52,7 @@ from tester.instructor.roster.downloads.class_archives import ClassArchive
 from tester.instructor.roster.downloads.download_names import is_download, owners_in
 from tester.instructor.roster.downloads.one_for_each_student import Taken, one_for_each_student
 from tester.instructor.roster.downloads.upload_hash import upload_hash
-from tester.parts import packages_of
-
-__all__ = [
-    "doubtful",
-    "passed_over",
-    "take_all",
-]
+from tester.parts import PACKAGES, packages_of
 
 Deadlines = Callable[[str], float | None]
 """A function from a repository's folder name to its deadline in seconds since 1970, or to None for no deadline."""

@@ -15,20 +15,6 @@ from tester.instructor.roster.downloads.identity import CANVAS, Id, Identity
 from tester.instructor.spreadsheets.safe_text import plain
 from tester.instructor.spreadsheets.spreadsheet import SheetRow, read_table
 
-__all__ = [
-    "EXPORTED",
-    "TEAM",
-    "WHO",
-    "NamesFile",
-    "identity_in",
-    "is_staff",
-    "name_in",
-    "numbers_in",
-    "read_names",
-    "staff_warning",
-    "students_of",
-]
-
 _NAMES = ("name", "full name", "student", "student name", "submission", "handed in as", "group name")
 _FIRST = ("first name", "firstname", "given name")
 _LAST = ("last name", "lastname", "surname", "family name")

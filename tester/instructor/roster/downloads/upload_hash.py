@@ -8,11 +8,9 @@ from pathlib import Path
 
 from labrpc.base.folder_walk import walk
 from tester.course.submission.folders_and_archives import MOST_ARCHIVE, Refused
-from tester.course.submission.graded_files import is_passed_over
+from tester.course.submission.member_paths import is_passed_over
 from tester.course.submission.submission_names import readable
 from tester.instructor.roster.downloads.class_archives import ClassArchive
-
-__all__ = ["upload_hash"]
 
 
 def upload_hash(place: Path, entry: str = "") -> str:

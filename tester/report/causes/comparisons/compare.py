@@ -12,8 +12,6 @@ from tester.report.causes.comparisons.source_facts import SourceFacts
 from tester.report.causes.comparisons.state_machines import diverged_replicas, lost_in_a_snapshot
 from tester.report.causes.comparisons.stuck_work import stuck_work
 
-__all__ = ["compare"]
-
 
 def compare(case: Case, recorder: Recorder | None) -> list[Finding]:
     """Returns at most two findings: one about wrong state, and one about stuck work.

@@ -7,8 +7,6 @@ from typing import Any, NamedTuple
 from labrpc.analysis.recording.state_copies import Instance
 from tester.base.text import contrasted, short_repr
 
-__all__ = ["Difference", "difference"]
-
 _ABSENT = Instance("absent")
 _SHORT = 32
 

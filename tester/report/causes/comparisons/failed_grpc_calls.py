@@ -11,8 +11,6 @@ from tester.report.causes.chain import Finding
 from tester.trace.message_text import request_text, words
 from tester.trace.run_elements import GRPC, Message, Note, RunTrace
 
-__all__ = ["failed_grpc_call"]
-
 _ERRORS = "RpcError", "Rendezvous"
 """The names of grpcio's exceptions for a failed call end with these words."""
 _FAILURES = {code.name for code in Code if code is not Code.OK}

@@ -7,8 +7,6 @@ from labrpc.base.verdict import Verdict
 from tester.judge.linearizability import time_of_failure
 from tester.trace.run_elements import RunTrace
 
-__all__ = ["can_explain"]
-
 
 def can_explain(trace: RunTrace, verdict: Verdict, *states: Origin) -> bool:
     """Whether one of `states` is of a server that `verdict` names, and one of them precedes the failure.

@@ -11,8 +11,6 @@ from collections.abc import Collection, Iterator, Mapping
 
 from tester.trace.source_lines import SourceLines, parsed
 
-__all__ = ["SourceFacts", "attribute_of"]
-
 _Function = ast.FunctionDef | ast.AsyncFunctionDef
 _OUTPUT = re.compile(r"_?(d?printf?|debug|info|warning|log|trace|annotate)")
 _ENCODERS = "encode", "dumps", "dump", "pack"

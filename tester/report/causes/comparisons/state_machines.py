@@ -25,8 +25,6 @@ from tester.report.causes.comparisons.source_facts import SourceFacts, attribute
 from tester.report.causes.named_events import answerers
 from tester.trace.run_elements import RunTrace
 
-__all__ = ["diverged_replicas", "lost_in_a_snapshot"]
-
 
 def lost_in_a_snapshot(case: Case, states: MachineStates, source: SourceFacts) -> Finding | None:
     """Finds the latest restore of a snapshot that has lost a field, among those that can explain the verdict."""

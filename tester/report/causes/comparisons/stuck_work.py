@@ -27,8 +27,6 @@ from tester.trace.faults import PAUSE
 from tester.trace.raft_exchanges import Append, Vote
 from tester.trace.run_elements import Note
 
-__all__ = ["stuck_work"]
-
 _LONG_NS = 500_000_000
 _MOMENT_NS = 10_000_000
 """A thread that has waited for a lock for less than this is not stuck, unless the lock's holder has waited longer."""

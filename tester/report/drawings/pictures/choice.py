@@ -15,8 +15,6 @@ from tester.report.subjects.choice import subject_of
 from tester.report.subjects.subject import Subject
 from tester.trace.run_elements import RunTrace
 
-__all__ = ["picture_of"]
-
 
 def picture_of(
     trace: RunTrace, verdict: Verdict, story: Story | None = None, subject: Subject | None = None

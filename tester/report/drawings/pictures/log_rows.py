@@ -24,8 +24,6 @@ from tester.trace.raft_exchanges import Append, Vote
 from tester.trace.run_elements import Note
 from tester.trace.snapshot_sources import SnapshotSource
 
-__all__ = ["LACKING", "LogRow", "observed_rows", "restarted_copy", "rows_by_messages"]
-
 LACKING = -1
 """In place of a term: the log ends before this entry, which the verdict says it must have."""
 

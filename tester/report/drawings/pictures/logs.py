@@ -20,8 +20,6 @@ from tester.base.text import seconds
 from tester.report.drawings.pictures.log_rows import LACKING, LogRow, observed_rows, restarted_copy, rows_by_messages
 from tester.report.drawings.pictures.picture import INDENT, WIDTH, WRONG, Picture, Scene, legend_lines
 
-__all__ = ["logs_picture"]
-
 _COLOURS = "black on green", "bright_white on blue", "black on yellow", "bright_white on magenta", "black on cyan"
 """Red is missing because it means the failure. Each has its own ink, so the terminal's background does not matter."""
 

@@ -28,8 +28,6 @@ from tester.trace.message_text import call_text, request_text, result_text, word
 from tester.trace.packet_text import SOCKET
 from tester.trace.run_elements import Call, Message
 
-__all__ = ["operations_picture"]
-
 _COLUMNS = 20
 """The least width of the bars' track."""
 _MOST_NAMED = 4

@@ -18,8 +18,6 @@ from tester.report.state.server_states import standing
 from tester.trace.faults import Blocks
 from tester.trace.run_elements import Band, RunTrace
 
-__all__ = ["INDENT", "WIDTH", "WRONG", "Picture", "Scene", "legend_lines"]
-
 WIDTH = 80
 INDENT = "  "
 """Sets the lines of a picture off from its title."""

@@ -10,8 +10,6 @@ from tester.report.drawings.diagram_layout import FAILED
 from tester.report.drawings.pictures.picture import INDENT, WIDTH, WRONG, Picture
 from tester.report.subjects.subject import Table
 
-__all__ = ["table_picture"]
-
 
 def table_picture(table: Table) -> Picture:
     """A column without any value is left out."""

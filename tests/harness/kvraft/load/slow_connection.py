@@ -11,8 +11,6 @@ from typing import Any
 from kvraft.rpc import Err
 from kvraft.service import Refused, Unavailable
 
-__all__ = ["DyingConnection", "LosingConnection", "RefusingConnection", "SlowConnection"]
-
 STALL_AFTER = 0.4
 STALL_SECONDS = 0.5
 

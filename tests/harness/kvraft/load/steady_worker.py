@@ -15,8 +15,6 @@ from typing import Any
 from kvraft.load import worker
 from kvraft.service.process.event_loop import run
 
-__all__: list[str] = []
-
 
 class _Clock(selectors.DefaultSelector):
     now = monotonic()

@@ -9,8 +9,6 @@ import psutil
 
 from tests.harness.waiting import eventually
 
-__all__ = ["damage", "is_running", "wait_until_gone"]
-
 
 def is_running(pid: int) -> bool:
     """Whether the process is there and no zombie."""

@@ -17,45 +17,6 @@ from labrpc.wire.codec import (
     message,
 )
 
-__all__ = [
-    "BIG_INT",
-    "COLUMNS",
-    "DICT",
-    "EDGES",
-    "ENUM",
-    "FLOATS",
-    "LEVELS",
-    "MESSAGE",
-    "TUPLE",
-    "MyDict",
-    "MyInt",
-    "MyList",
-    "MySet",
-    "MyStr",
-    "NamedPair",
-    "PlainChild",
-    "PlainData",
-    "PlainEnum",
-    "WireBox",
-    "WireChild",
-    "WireColor",
-    "WireEmpty",
-    "WireErr",
-    "WireKey",
-    "WireLevel",
-    "WirePair",
-    "WireSlots",
-    "WireStrict",
-    "exact",
-    "extension",
-    "keys",
-    "leaves",
-    "mutable_parts",
-    "nested",
-    "values",
-    "without_classes",
-]
-
 LEVELS = 100
 """How deep a value may be nested."""
 

@@ -22,8 +22,6 @@ from raft import (
 from tests.harness.raft.paper.lone_server import Bench, LoneServer, terms
 from tests.harness.raft.paper.story import Story
 
-__all__ = ["Stage"]
-
 LATENCY_NS = 5_000_000
 
 

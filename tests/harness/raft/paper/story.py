@@ -12,8 +12,6 @@ from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass, field
 from pathlib import Path
 
-__all__ = ["Story", "compare_with_golden", "render"]
-
 
 @dataclass(frozen=True)
 class Said:

@@ -9,12 +9,12 @@ import pytest
 
 from labrpc.base.verdict import Verdict
 from labrpc.simulation.network import Network
-from tester.clusters.clerks import NotLinearizable
 from tester.clusters.leader_changes import LeaderChanges
 from tester.clusters.run import Options, Plan, Run
 from tester.clusters.service_cluster import ReplicatedKVCluster
 from tester.instructor.samples import mutants
 from tester.instructor.samples.planted_changes import ChangedSolution
+from tester.judge.linearizability import NotLinearizable
 from tests.harness.conftest import ROOT
 from tests.harness.solutions import attempt
 

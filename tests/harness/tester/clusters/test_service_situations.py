@@ -15,6 +15,7 @@ from tester.instructor.samples.correct_designs import load_all
 from tester.judge.graded_rules import DISTINCT_RESULTS, GETS_ITS_RESULT, OWN_RESULT, RIGHT_COUNT
 from tests.harness.conftest import ROOT
 from tests.harness.solutions import attempt, changed_reference, plant, plant_mutant
+from tests.harness.tester.clusters.situations_in import situations_in
 from tests.harness.tester.clusters.test_aims import missed_aims
 from tests.harness.tester.clusters.test_situations import play
 from tests.harness.verdicts import golden
@@ -29,7 +30,7 @@ OF_THE_STORE = (
     service_races.delayed_request,
 )
 SITUATIONS = [
-    *(getattr(file, name) for file in (submits, service_races) for name in file.__all__),
+    *situations_in(submits, service_races).values(),
     *(script.on_the_store() for script in OF_THE_STORE),
     submits.own_entry_returns.with_restarts(),
     submits.covered_by_a_snapshot.with_restarts(),

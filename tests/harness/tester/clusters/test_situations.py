@@ -27,9 +27,10 @@ from tester.trace.raft_exchanges import APPEND
 from tests.harness.conftest import ROOT
 from tests.harness.marks import weekly
 from tests.harness.solutions import NOT_OF_THE_LAB, plant, plant_mutant
+from tests.harness.tester.clusters.situations_in import situations_in
 
 FILES = votes, answers, logs, commits, snapshots, installs, races
-SITUATIONS = {name: getattr(file, name) for file in FILES for name in file.__all__}
+SITUATIONS = situations_in(*FILES)
 RAFT_SCRIPTS = [
     *SITUATIONS.values(),
     *(each.with_restarts() for each in SITUATIONS.values() if "may_restart" in inspect.getsource(each.script)),
@@ -58,7 +59,7 @@ def go_shaped(folder, *edits):
 
 def test_every_situation_belongs_to_a_graded_test():
     marks = "".join(line for file in ROOT.glob("tests/labs/*.py") for line in re.findall("@about.*", file.read_text()))
-    assert {*SITUATIONS, *submits.__all__, *service_races.__all__} <= set(re.findall(r"\.(\w+)", marks))
+    assert {*SITUATIONS, *situations_in(submits, service_races)} <= set(re.findall(r"\.(\w+)", marks))
 
 
 @pytest.mark.slow

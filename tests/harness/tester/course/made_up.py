@@ -9,22 +9,11 @@ from dataclasses import dataclass, field, replace
 import msgspec
 
 from labrpc.base.verdict import ASSERTION, Verdict
-from tester.course.grading.jobs_and_outcomes import Job, Outcome, Status
-from tester.course.settings.course_rules import LateRule, Rules, TestRule
+from tester.course.grading.jobs_and_outcomes import Job, Outcome
+from tester.course.settings.course_rules import Rules
+from tester.course.settings.point_rules import LateRule, TestRule
 from tester.course.submission.submission import Refusal, Submission
-
-__all__ = [
-    "COURSE",
-    "FAILED",
-    "HARNESS",
-    "PASSED",
-    "MadeUpStore",
-    "a_class",
-    "a_course",
-    "a_rule",
-    "outcomes",
-    "submission",
-]
+from tester.engine.status import Status
 
 PASSED, FAILED, HARNESS = Status.PASSED, Status.FAILED, Status.HARNESS
 

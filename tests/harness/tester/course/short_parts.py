@@ -12,8 +12,6 @@ from tester.course.settings import course_rules
 from tester.course.settings.grading_options import graded_here
 from tester.engine.graded import GradedTest
 
-__all__ = ["ONE", "THREE", "TWO", "choose", "main"]
-
 THREE = ("test_initial_election", "test_re_election", "test_many_elections")
 """Tests of part 2A, worth 10 points each. The last takes longest, and is the one that catches a double vote."""
 ONE, TWO = THREE[:1], THREE[:2]

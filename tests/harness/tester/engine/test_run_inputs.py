@@ -17,11 +17,12 @@ from labrpc.analysis.replay.recorded_inbox import this_python
 from labrpc.errors import UsageError
 from tester.base.course_parts import VARIABLE, use_course
 from tester.course.grading.grades_database import Store
-from tester.course.grading.jobs_and_outcomes import Job
+from tester.course.grading.jobs_and_outcomes import Job, Task
 from tester.course.grading.passed_runs import FILE as PASSED_RUNS
-from tester.course.grading.worker_pool import Limits, Task, Worker
+from tester.course.grading.worker_pool import Worker
 from tester.course.settings.grading_options import suite_digest
 from tester.engine import code_fingerprint
+from tester.engine.pool import Limits
 from tester.engine.result import Result
 from tester.engine.run_inputs import InputWatch
 from tester.instructor.grade import dask_pool

@@ -12,7 +12,6 @@ import pytest
 from labrpc.errors import UsageError
 from tester.histories.history_file import lines_of, save_history
 from tester.histories.named_models import KNOWN_MODELS
-from tester.porcupine.model import Operation
 from tester.porcupine.models.ready_models import (
     KvInput,
     KvOutput,
@@ -22,6 +21,7 @@ from tester.porcupine.models.ready_models import (
     StringKvOutput,
 )
 from tester.porcupine.models.transaction_effects import TxnInput
+from tester.porcupine.operation_timeline import Operation
 from tests.harness.histories import load_history, read_history
 from tests.harness.tester.porcupine.object_histories import OBJECTS
 

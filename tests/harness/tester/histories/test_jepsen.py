@@ -11,8 +11,8 @@ import pytest
 from labrpc.errors import UsageError
 from tester.histories.any_history import read_any
 from tester.histories.jepsen import JepsenOptions, understand
-from tester.porcupine.model import Operation
 from tester.porcupine.models.ready_models import RegisterInput, RegisterOutput, StringKvInput, StringKvOutput
+from tester.porcupine.operation_timeline import Operation
 
 DATA = Path(__file__).parent / "data"
 

@@ -6,9 +6,10 @@ from dataclasses import replace
 
 from tester.course.submission.submission import Submission
 from tester.instructor.roster.authors import by_author
+from tester.instructor.roster.class_input import ClassInput
 from tester.instructor.roster.facts import Facts
 from tester.instructor.roster.matching import Matcher
-from tester.instructor.roster.read_class import ClassInput, record_download
+from tester.instructor.roster.read_class import record_download
 
 
 def recorded(course, taken, facts=None, **options):

@@ -9,8 +9,9 @@ from pathlib import Path
 
 import pytest
 
-from tester.course.settings import course_rules, grading_options
+from tester.course.settings import course_rules
 from tester.course.settings.grading_options import graded_here
+from tester.engine import sandboxed
 from tester.instructor.samples import correct_designs, mutants
 from tests.harness.tester.course.a_class import ROOT
 from tests.harness.tester.course.handed_in import make_zip
@@ -91,7 +92,7 @@ def results(name: str) -> dict:
 @pytest.fixture(autouse=True)
 def course(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
-    monkeypatch.setattr(grading_options, "why_not_sandboxed", lambda: "")
+    monkeypatch.setattr(sandboxed, "why_not_sandboxed", lambda: "")
     monkeypatch.setattr(
         course_rules,
         "graded_here",

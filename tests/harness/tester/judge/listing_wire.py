@@ -10,8 +10,6 @@ from labrpc.wire.codec import Record
 from labrpc.wire.journal import Booted
 from tests.harness.tester.judge.log_wire import LogWire
 
-__all__ = ["ListingWire"]
-
 
 class ListingWire(LogWire):
     """Passes hand-made messages to checks of the given `kinds`. Its attributes are the answers of the disks."""

@@ -22,8 +22,6 @@ from tester.trace.payload_decoding import message_body
 from tests.harness.tester.judge.wire import RaftWire
 from tests.harness.verdicts import golden
 
-__all__ = ["nearly_breaks"]
-
 _MOST_LISTED = 3
 
 

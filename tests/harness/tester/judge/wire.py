@@ -12,8 +12,6 @@ from tester.judge.raft_check import RaftGroup
 from tester.judge.saved_first import EVERY_TERM_SAVED
 from tests.harness.conftest import FixedDisturbance
 
-__all__ = ["MS", "OTHER_FIELDS", "RaftWire"]
-
 MS = 1_000_000
 """Nanoseconds in a millisecond."""
 

@@ -7,8 +7,6 @@ from math import inf
 
 from tester.porcupine import Model, Operation
 
-__all__ = ["is_linearizable"]
-
 
 def is_linearizable(model: Model, history: Sequence[Operation]) -> bool:
     """Whether `model` allows some order of `history`, with or without each operation that never returned."""

@@ -32,8 +32,6 @@ from tester.porcupine import (
     string_kv_model,
 )
 
-__all__ = ["MODELS", "corrupt", "scribble", "scribbles", "simulate"]
-
 MODELS: dict[str, Callable[[], Model]] = {
     "kv": kv_model,
     "register": lambda: register_model(0),

@@ -11,7 +11,7 @@ import pytest
 from tester.porcupine import visualize as exported
 from tester.porcupine.checker import check_operations_verbose
 from tester.porcupine.evidence.linearization_info import LinearizationInfo
-from tester.porcupine.model import CheckResult, Model, NondeterministicModel, Operation
+from tester.porcupine.model import CheckResult, Model, NondeterministicModel
 from tester.porcupine.models.ready_models import (
     RegisterInput,
     RegisterOutput,
@@ -20,6 +20,7 @@ from tester.porcupine.models.ready_models import (
     register_model,
     string_kv_model,
 )
+from tester.porcupine.operation_timeline import Operation
 from tester.porcupine.visualize import visualize, visualize_html
 from tests.harness.pages import HOSTILE, IN_LIGHT_AND_DARK, Page, assert_loads_nothing, data_of, settle
 

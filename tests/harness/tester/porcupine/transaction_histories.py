@@ -8,8 +8,6 @@ from random import Random
 
 from tester.porcupine import KvOutput, Operation, TxnInput
 
-__all__ = ["FAULTS", "formula_history", "long_history", "small_history"]
-
 _MEAN_DELAY = 1000
 
 

@@ -13,8 +13,6 @@ from labrpc import CodecError
 from labrpc.hosts.host_program import ProgramHost
 from raft import Raft
 
-__all__ = ["boot"]
-
 
 class Controls:
     """What the test may call on this server."""

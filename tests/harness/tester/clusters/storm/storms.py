@@ -10,8 +10,6 @@ from tester.clusters.own_cluster import OwnCluster
 from tester.clusters.run import Run
 from tests.harness.conftest import FixedDisturbance
 
-__all__ = ["CLIENT", "PROBE", "PROGRAMS", "QuietDisturbance", "kind_of", "own_cluster", "probes", "steps_of"]
-
 PROGRAMS = Path(__file__).parent / "programs"
 PROBE, CLIENT = "storm_servers:Probe", "storm_servers:Client"
 

@@ -10,12 +10,13 @@ from labrpc.errors import CodeFault, InvariantViolation
 from labrpc.wire.journal import Saved
 from tester.clusters.raft_cluster import RaftCluster
 from tester.clusters.storm import Storm
-from tester.clusters.storm.calm import COMES_TO_REST, PATIENCE, demand_rest
+from tester.clusters.storm.calm import PATIENCE, demand_rest
 from tester.clusters.storm.mix import Act
 from tester.engine.graded import graded_test
 from tester.judge import recoverable
 from tester.judge.convergence import CONVERGES
 from tester.judge.durability import DurabilityProbe
+from tester.judge.floods import COMES_TO_REST
 from tester.judge.progress import LEADER_IN_TIME
 from tester.judge.recoverable import RECOVERABLE
 from tests.harness.solutions import changed_reference, plant_mutant

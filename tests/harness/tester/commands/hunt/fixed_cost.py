@@ -5,8 +5,6 @@ from msgspec.structs import replace
 
 from tester.commands.hunt.search import Hunt
 
-__all__ = ["charge_each_run"]
-
 
 def charge_each_run(monkeypatch: pytest.MonkeyPatch, *, cpu_s: float) -> None:
     """Charges `cpu_s` for each run of a hunt. A run's real cost may include collecting the garbage of earlier tests."""

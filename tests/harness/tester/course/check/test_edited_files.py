@@ -9,8 +9,8 @@ from pathlib import Path
 
 import pytest
 
+from raftlab.labs import MARKER
 from tester.course.check.edited_files import edited_files, edits_warning
-from tester.course.update.marker import MARKER
 from tests.harness.own_pytest import outside_of_pytest, run_tester
 from tests.harness.students_labs import marker_text, students_lab
 

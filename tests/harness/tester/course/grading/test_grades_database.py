@@ -16,9 +16,10 @@ import pytest
 from labrpc.base.verdict import ASSERTION
 from labrpc.errors import UsageError
 from tester.course.grading.grades_database import FILE, Store
-from tester.course.grading.jobs_and_outcomes import Job, Outcome, Status
+from tester.course.grading.jobs_and_outcomes import Job, Outcome
 from tester.course.submission.submission import Refusal, Submission
 from tester.course.submission.submission_names import safe_name
+from tester.engine.status import Status
 from tester.instructor.roster.facts import Facts
 from tester.instructor.roster.migrate import open_store
 from tests.harness.conftest import ROOT

@@ -14,7 +14,7 @@ from tester.course.check.github_report import GitHubReport
 from tester.course.grading.grades_database import Store
 from tester.course.grading.lost_points import losses
 from tester.course.grading.scores import score_submission
-from tester.course.settings.course_rules import POLICIES
+from tester.course.settings.point_rules import POLICIES
 from tester.instructor.results.results_json import submission_json
 from tester.instructor.results.student_page import student_page
 from tester.judge.elections import ONE_LEADER, ONE_VOTE

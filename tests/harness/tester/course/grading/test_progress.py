@@ -8,9 +8,10 @@ import re
 
 from rich.console import Console
 
-from tester.course.grading.jobs_and_outcomes import Job, Outcome, Status
+from tester.course.grading.jobs_and_outcomes import Job, Outcome
 from tester.course.grading.progress import GradingProgress
 from tester.engine import progress_line
+from tester.engine.status import Status
 
 
 def test_a_log_has_runs_and_submissions_without_the_runs_that_are_not_needed(monkeypatch):

@@ -14,7 +14,7 @@ from rich.console import Console
 
 from tester.course.check.github_report import GitHubReport
 from tester.course.check.terminal_report import show_part
-from tester.course.settings.course_rules import POLICIES
+from tester.course.settings.point_rules import POLICIES
 from tester.course.settings.run_tally import RunTally
 from tester.instructor.results.class_table import class_csv
 from tester.instructor.results.results_json import submission_json, why_no_points

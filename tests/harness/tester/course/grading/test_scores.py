@@ -11,9 +11,11 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from labrpc.errors import UsageError
-from tester.course.grading.jobs_and_outcomes import Status
-from tester.course.grading.scores import percent, score_submission, score_test, shown, wilson
-from tester.course.settings.course_rules import LateRule, TestRule
+from tester.course.grading.one_test_score import percent, score_test, wilson
+from tester.course.grading.scores import score_submission
+from tester.course.settings.point_rules import LateRule, TestRule
+from tester.course.settings.rounding import shown
+from tester.engine.status import Status
 from tests.harness.tester.course.made_up import COURSE, FAILED, HARNESS, PASSED, a_rule, outcomes, submission
 
 POLICIES = ("all", "fraction", "threshold")

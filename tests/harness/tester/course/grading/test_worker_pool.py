@@ -18,14 +18,16 @@ from labrpc.base.verdict import ASSERTION
 from tester.base.cpu_reservation import take_cpu
 from tester.clusters.run import Options, Run
 from tester.course.grading.grades_database import Store
-from tester.course.grading.jobs_and_outcomes import Job, Outcome, Status
+from tester.course.grading.jobs_and_outcomes import Job, Outcome, Task
 from tester.course.grading.run_jobs import RUN_COMPLETED, do_jobs, outcome_of
-from tester.course.grading.worker_pool import Limits, LocalPool, Lost, Task, Worker
+from tester.course.grading.worker_pool import LocalPool, Worker
 from tester.course.settings.grading_options import graded_here
 from tester.course.submission.read_submission import digest_of
 from tester.course.submission.submission import Submission
 from tester.engine.interrupts import TIME_LIMIT
+from tester.engine.pool import Limits, Lost
 from tester.engine.result import Result
+from tester.engine.status import Status
 from tests.harness.report_reading import flattened
 from tests.harness.tester.course.a_class import ROOT
 from tests.harness.verdicts import assert_breaks, golden

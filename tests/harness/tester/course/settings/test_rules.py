@@ -17,9 +17,10 @@ from labrpc.errors import UsageError
 from tester.base.course_table import CourseTable
 from tester.course.grading.job_plan import check_runs, jobs_of
 from tester.course.settings import course_rules
-from tester.course.settings.course_rules import LateRule, Rules, TestRule
+from tester.course.settings.course_rules import Rules
 from tester.course.settings.days_late import days_in
 from tester.course.settings.grading_options import graded_here
+from tester.course.settings.point_rules import LateRule, TestRule
 from tester.course.settings.run_counts import FEW_RUNS
 from tester.course.settings.seeds import HiddenSeeds, PublicSeeds, read_secret, read_seeds
 from tester.course.submission.read_submission import digest_of

@@ -9,6 +9,7 @@ import tarfile
 import pytest
 
 from labrpc.errors import UsageError
+from raftlab.handed_in import ARCHIVES
 from tester.course.grading.grades_database import Store
 from tester.course.submission import folders_and_archives
 from tester.course.submission.given_files import own_files
@@ -142,8 +143,7 @@ def test_many_come_in_a_folder_in_an_archive_or_as_arguments(tmp_path):
     assert found["student-000"].digest != found["student-001"].digest
     assert {name: result.reason for name, result in found.items() if isinstance(result, Refusal)} == {
         "broken": "it is not a zip, tar, tar.gz, tar.xz or tar.bz2, or it is damaged",
-        "s": "s.rar is an archive that cannot be read; use one of the formats "
-        + ", ".join(folders_and_archives.ARCHIVES),
+        "s": "s.rar is an archive that cannot be read; use one of the formats " + ", ".join(ARCHIVES),
         "aside": "it is a symbolic link",
     }
     given = take_all([str(each.path) for each in students])

@@ -14,9 +14,10 @@ import pytest
 from typer.testing import CliRunner
 
 from labrpc.errors import UsageError
+from raftlab.labs import MARKER
 from tester.cli import app
 from tester.course.update.changes import Release
-from tester.course.update.marker import MARKER, marker_in
+from tester.course.update.marker import marker_in
 from tester.course.update.released_copies import COPIES
 from tests.harness.verdicts import golden_error
 

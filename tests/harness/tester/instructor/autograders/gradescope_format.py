@@ -7,8 +7,6 @@ from __future__ import annotations
 
 from typing import Any
 
-__all__ = ["assert_is_gradescope"]
-
 _VISIBILITIES = {"hidden", "after_due_date", "after_published", "visible"}
 _FORMATS = {"text", "html", "simple_format", "md", "ansi"}
 _NUMBER, _TEXT = (int, float), str

@@ -8,9 +8,9 @@ from pathlib import Path
 import pytest
 from rich.console import Console
 
+from raftlab.labs import MARKER
 from tester.course.settings.course_file import load_course
 from tester.course.settings.seeds import read_secret
-from tester.course.update.marker import MARKER
 from tester.instructor.course_folder.course_secret import create_secret, keep_private
 from tests.harness.own_pytest import run_tester
 from tests.harness.students_labs import marker_text

@@ -11,9 +11,10 @@ import pytest
 
 from labrpc.analysis.replay.recorded_inbox import this_python
 from labrpc.errors import UsageError
-from tester.course.grading.jobs_and_outcomes import Job
-from tester.course.grading.worker_pool import Limits, Lost, Task
+from tester.course.grading.jobs_and_outcomes import Job, Task
 from tester.course.settings import grading_options
+from tester.engine import sandboxed
+from tester.engine.pool import Limits, Lost
 from tester.engine.result import Result
 from tester.engine.run_inputs import InputWatch
 from tester.instructor.grade import dask_pool
@@ -81,7 +82,7 @@ def test_a_job_that_dask_gives_up_is_lost_and_the_others_count(results_of):
 
 
 def test_a_worker_without_a_sandbox_refuses_the_job(monkeypatch):
-    monkeypatch.setattr(grading_options, "why_not_sandboxed", lambda: "no seccomp")
+    monkeypatch.setattr(sandboxed, "why_not_sandboxed", lambda: "no seccomp")
     with pytest.raises(UsageError, match="no seccomp"):
         dask_pool.do_task(task(0), limits=Limits(), suite="suite", python=this_python(), allow_unsandboxed=False)
 

@@ -22,7 +22,7 @@ from typer.testing import CliRunner, Result
 from labrpc.errors import UsageError
 from tester.cli import app
 from tester.course.grading.grades_database import FILE, Store
-from tester.course.settings import grading_options
+from tester.engine import sandboxed
 from tester.engine.graded import graded_tests
 from tester.judge.elections import ONE_VOTE
 from tests.harness.report_reading import flattened
@@ -49,7 +49,7 @@ def folder(tmp_path, monkeypatch) -> Path:
     """Where commands are run; it has a secret. Part 2A has one graded test there, which is worth 10 points."""
     monkeypatch.chdir(tmp_path)
     short_parts.choose(monkeypatch, short_parts.ONE)
-    monkeypatch.setattr(grading_options, "why_not_sandboxed", lambda: "")
+    monkeypatch.setattr(sandboxed, "why_not_sandboxed", lambda: "")
     (tmp_path / "secret").write_text(SECRET)
     (tmp_path / "seeds").write_text("11\n12\n13\n")
     return tmp_path
@@ -452,7 +452,7 @@ def test_a_mistake_of_the_user_is_told(folder, arguments, expected):
 
 @pytest.mark.slow
 def test_without_a_sandbox_it_is_refused_unless_allowed(folder, students, monkeypatch):
-    monkeypatch.setattr(grading_options, "why_not_sandboxed", lambda: "no seccomp")
+    monkeypatch.setattr(sandboxed, "why_not_sandboxed", lambda: "no seccomp")
     result = grade(students[:1])
     assert isinstance(result.exception, UsageError)
     assert "would not be sandboxed (no seccomp); grade on Linux on x86_64 or ARM, or add" in str(result.exception)

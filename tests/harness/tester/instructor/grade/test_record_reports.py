@@ -14,8 +14,9 @@ import pytest
 from typer.testing import CliRunner
 
 from tester.cli import app
-from tester.course.grading.worker_pool import LocalPool, Lost
+from tester.course.grading.worker_pool import LocalPool
 from tester.engine.interrupts import STOPPED
+from tester.engine.pool import Lost
 from tester.engine.result import Result
 from tests.harness.own_pytest import outside_of_pytest
 from tests.harness.report_reading import flattened

@@ -14,7 +14,8 @@ from typer.testing import CliRunner
 from labrpc.errors import UsageError
 from tester.cli import app
 from tester.course.grading.grades_database import Store
-from tester.course.settings.course_rules import LateRule, Rules
+from tester.course.settings.course_rules import Rules
+from tester.course.settings.point_rules import LateRule
 from tester.course.submission.submission import Refusal, Submission
 from tester.instructor.gradebook.command import Filled, fill
 from tester.instructor.results.write_results import write

@@ -18,8 +18,8 @@ import pytest
 from typer.testing import CliRunner
 
 from labrpc.errors import UsageError
+from raftlab.labs import MARKER
 from tester.cli import app
-from tester.course.update.marker import MARKER
 from tester.course.update.released_copies import COPIES
 from tester.instructor.release.release_rules import FILE, load_manifest
 from tester.instructor.release.skeleton_files import starter_code

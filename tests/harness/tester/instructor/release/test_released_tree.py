@@ -16,8 +16,9 @@ import pytest
 
 from labrpc.base.code_rules import IS_IMPLEMENTED
 from labrpc.base.verdict import Verdict
+from raftlab.labs import MARKER
 from tester.course.submission.submission import Submission
-from tester.course.update.marker import MARKER, Marker, digest_of, marker_in
+from tester.course.update.marker import Marker, digest_of, marker_in
 from tester.engine.graded import graded_tests
 from tester.instructor.roster.downloads.read_download import take_all
 from tester.parts import PARTS

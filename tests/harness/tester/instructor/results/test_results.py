@@ -26,7 +26,7 @@ from hypothesis import strategies as st
 
 from labrpc.errors import HarnessError, UsageError
 from tester.base.pages.markup import tag
-from tester.course.settings.course_rules import LateRule
+from tester.course.settings.point_rules import LateRule
 from tester.course.submission.submission import Refusal
 from tester.instructor.results.results_folder import MADE, ResultsWriter
 from tester.instructor.results.write_results import write

@@ -23,13 +23,14 @@ from labrpc.base.verdict import ASSERTION
 from tester.clusters.about import Topics
 from tester.course.grading import grades_database
 from tester.course.grading.grades_database import Store
-from tester.course.grading.jobs_and_outcomes import Outcome, Status
+from tester.course.grading.jobs_and_outcomes import Outcome
 from tester.course.grading.scores import SubmissionScore
 from tester.course.settings import course_rules, grading_options
 from tester.course.settings.course_file import load_course
 from tester.course.submission.read_submission import digest_of
 from tester.course.submission.submission import Refusal, Submission
 from tester.course.submission.submission_names import safe_name
+from tester.engine.status import Status
 from tester.instructor.grade import command as grade
 from tester.instructor.grade.request import GradeRequest
 from tester.instructor.gradebook import feedback

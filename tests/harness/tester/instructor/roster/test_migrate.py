@@ -9,8 +9,9 @@ import pytest
 from labrpc.base.code_rules import STARTS
 from labrpc.base.verdict import ASSERTION
 from tester.course.grading.grades_database import FILE, Store
-from tester.course.grading.jobs_and_outcomes import Outcome, Status
+from tester.course.grading.jobs_and_outcomes import Outcome
 from tester.course.submission.submission import Submission
+from tester.engine.status import Status
 from tester.instructor.roster.migrate import open_store
 from tests.harness.tester.course.grading.test_grades_database import ANN, NO_LEADER, PLAN, begin, failed
 

@@ -27,8 +27,6 @@ from tester.porcupine import KvInput, KvOutput, Operation
 from tester.trace.run_elements import Message, Note, Progress, RoleSpan, RunTrace
 from tests.harness.journals import MS, sent
 
-__all__ = ["OPERATIONS", "journal", "lasting", "synthetic"]
-
 
 def journal(printed: str = "I lead") -> list[Any]:
     """Server 2 is elected in term 1 at 120 ms, replicates an entry for a clerk, and is cut off."""

@@ -11,8 +11,9 @@ from labrpc.analysis.recording.fields import Fields
 from labrpc.analysis.recording.plain_values import PlainValues
 from labrpc.analysis.recording.recording import Change, ListEdit, Log, Origin, Recording, ServerState, Variable
 from tester.report.causes.chain import Write
+from tester.report.causes.excerpts import Row
 from tester.report.causes.log_writes import log_text
-from tester.report.causes.shown_calls import Call, Row
+from tester.report.causes.shown_calls import Call
 from tester.report.causes.writes import writes_of
 from tester.report.state.server_states import ServerStates
 from tester.trace.run_elements import RunTrace
