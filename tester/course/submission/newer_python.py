@@ -23,7 +23,6 @@ from tester.course.submission.given_files import as_run, own_files
 from tester.course.submission.graded_files import one_line
 from tester.course.submission.imported_modules import imported_modules, module_of
 from tester.course.submission.limited_process import apart
-from tester.course.submission.new_names import NEW_NAMES, NEWEST
 from tester.course.submission.submission import Submission
 from tester.parts import packages_of
 
@@ -154,3 +153,38 @@ def _words_in(tree: ast.AST) -> set[str]:
     """Returns the names of the variables and the attributes in `tree`."""
     variables = {node.id for node in ast.walk(tree) if isinstance(node, ast.Name)}
     return variables | {node.attr for node in ast.walk(tree) if isinstance(node, ast.Attribute)}
+
+
+# ------------------------------------------------------------------
+# Lists the names that versions after Python 3.11 have added to modules that servers get from the standard library.
+#
+# It leaves out the modules that the simulator implements itself, and names for compilers, debuggers and other systems.
+
+
+_ADDED = {
+    "3.12": """
+        asyncio.create_eager_task_factory asyncio.eager_task_factory calendar.Day calendar.Month collections.abc.Buffer
+        csv.QUOTE_NOTNULL csv.QUOTE_STRINGS inspect.markcoroutinefunction itertools.batched logging.getHandlerByName
+        logging.getHandlerNames math.sumprod types.get_original_bases typing.TypeAliasType typing.override
+    """,
+    "3.13": """
+        asyncio.EventLoop asyncio.QueueShutDown base64.z85decode base64.z85encode copy.replace enum.EnumDict math.fma
+        re.PatternError statistics.kde statistics.kde_random typing.NoDefault typing.ReadOnly typing.TypeIs
+        typing.get_protocol_members typing.is_protocol warnings.deprecated
+    """,
+    "3.14": """
+        annotationlib asyncio.capture_call_graph asyncio.format_call_graph asyncio.print_call_graph decimal.IEEEContext
+        fnmatch.filterfalse functools.Placeholder heapq.heapify_max heapq.heappop_max heapq.heappush_max
+        heapq.heappushpop_max heapq.heapreplace_max operator.is_none operator.is_not_none typing.evaluate_forward_ref
+    """,
+    "3.15": """
+        math.fmax math.fmin math.integer math.isnormal math.issubnormal math.signbit re.prefixmatch typing.NoExtraItems
+        typing.TypeForm typing.disjoint_base zlib.adler32_combine zlib.crc32_combine
+    """,
+}
+
+NEWEST = "3.15"
+"""The newest version that this list covers. The oldest ruff that raftlab allows must know that version."""
+
+NEW_NAMES = {name: version for version, names in _ADDED.items() for name in names.split()}
+"""The version of Python that has added each name."""

@@ -18,6 +18,8 @@ from types import MappingProxyType
 from typing import Any
 
 from msgspec.structs import replace
+from rich.console import Console
+from rich.segment import Segment
 
 from labrpc.analysis.recording.recording import Recording
 from labrpc.base.output_paths import write_output
@@ -34,7 +36,6 @@ from tester.report.drawings.page_calls import calls_html
 from tester.report.drawings.page_cause import NO_CAUSE, PageCause, cause_of
 from tester.report.drawings.page_code import code_of
 from tester.report.drawings.page_data import data_of
-from tester.report.drawings.page_picture import picture_html
 from tester.report.drawings.page_story import story_html
 from tester.report.drawings.pictures.picture import Picture
 from tester.report.drawings.short_names import ShortNames
@@ -192,3 +193,27 @@ def timeline_parts(
         source("tester.report.drawings", "page.css", "insides.css", "cause.css", "story.css", "picture.css"),
         join([source("tester.report.drawings", "state.js"), run]),
     )
+
+
+# ------------------------------------------------------------------
+# Converts a failure's picture to HTML, so that the page shows what the terminal shows.
+
+
+def picture_html(picture: Picture) -> Markup:
+    console = Console()
+    lines = (
+        Segment.simplify(Segment.apply_style(line.render(console), console.get_style(line.style)))
+        for line in picture.fitted()
+    )
+    heading = tag("h2", f"{picture.title} ", tag("span", picture.subtitle))
+    drawing = tag("pre", join((join(map(_span, line)) for line in lines), "\n"))
+    return tag("section", heading, drawing, id="picture", tabindex=0, aria_label="A picture of the failure")
+
+
+def _span(segment: Segment) -> str:
+    """Names the colours by classes, because the page has its own shades for light and dark mode."""
+    if not (style := segment.style):
+        return segment.text
+    colour = f"on-{style.bgcolor.name}" if style.bgcolor else style.color.name if style.color else ""
+    classes = filter(None, (colour, "bold" if style.bold else "", "dim" if style.dim else ""))
+    return tag("span", segment.text, **{"class": " ".join(classes)})

@@ -16,8 +16,9 @@ covers another host's lane. If the lanes are narrow, the labels stand at the rig
 from __future__ import annotations
 
 import re
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from itertools import accumulate, groupby, pairwise
+from typing import NamedTuple
 
 from rich.cells import cell_len, chop_cells
 from rich.text import Span, Text
@@ -25,7 +26,6 @@ from rich.text import Span, Text
 from labrpc.base.host_names import host_title
 from tester.base.text import shortened
 from tester.report.drawings.diagram_layout import Column, Layout, Row
-from tester.report.drawings.lane_spacing import Wish, spaced
 from tester.report.story.events import Kind, Shape, Story, StoryEvent
 
 FAILURE, _CAUSE = "bold red", "bold cyan"
@@ -404,3 +404,31 @@ class _Narrow(_Drawing):
             return
         for place in self.layout.places(row.hosts):
             line.write(self.lanes[place], "•", style)
+
+
+# ------------------------------------------------------------------
+# Shares out the width of a sequence diagram, so that two lanes are far apart if long texts stand between them.
+
+
+class Wish(NamedTuple):
+    """Asks that some adjacent gaps be `width` columns wide in all. Gap 0 is the margin left of the first lane."""
+
+    gaps: range
+    width: int
+
+
+def spaced(least_widths: Sequence[int], rounds: Iterable[Sequence[Wish]], total_width: int) -> list[int]:
+    """Returns the width of each gap. In each of the `rounds`, it grants the cheapest wishes that still fit."""
+    widths = list(least_widths)
+
+    def shortage(wish: Wish) -> int:
+        return wish.width - sum(widths[gap] for gap in wish.gaps)
+
+    for wishes in rounds:
+        for wish in sorted(wishes, key=shortage):
+            if sum(widths) + shortage(wish) > total_width:
+                continue
+            for _ in range(shortage(wish)):
+                narrowest_gap = min(wish.gaps, key=widths.__getitem__)
+                widths[narrowest_gap] += 1
+    return widths

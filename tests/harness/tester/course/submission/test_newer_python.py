@@ -7,8 +7,7 @@ import sys
 
 import pytest
 
-from tester.course.submission.new_names import NEW_NAMES
-from tester.course.submission.newer_python import why_too_new
+from tester.course.submission.newer_python import NEW_NAMES, why_too_new
 from tester.course.submission.submission import Submission
 
 pytestmark = pytest.mark.slow
