@@ -14,9 +14,9 @@ from tempfile import TemporaryDirectory
 from unittest import mock
 
 from tester.instructor.grade import command as grade
-from tester.instructor.roster.facts import Facts, stored_course
 from tester.instructor.roster.migrate import open_grading
 from tester.instructor.roster.points import Points, derive
+from tester.instructor.roster.semester_records import SemesterRecords, stored_course
 from tester.parts import PARTS
 from tests.harness.tester.instructor.roster.course_systems import Assignment, Canvas, Person, Sent, table, time_of
 from tests.harness.tester.instructor.roster.plain_term import DAY
@@ -57,7 +57,7 @@ def a_term(folder: Path, size: int) -> dict[str, Callable[[], object]]:
 
     def derive_all() -> None:
         with open_grading(folder / "grades") as store:
-            assert len(derive(Facts.load(store), stored_course(store), store.outcomes).scores) == size
+            assert len(derive(SemesterRecords.load(store), stored_course(store), store.outcomes).scores) == size
 
     return {
         "tester grade, the last part": lambda: grade_part(course, parts[-1]),

@@ -64,11 +64,11 @@ from tester.instructor.results.write_results import check_place, write
 from tester.instructor.roster.changed_tests import record_tests
 from tester.instructor.roster.changes import changes, days_that_stay
 from tester.instructor.roster.class_input import ClassInput
-from tester.instructor.roster.downloads.one_for_each_student import Taken
-from tester.instructor.roster.facts import Facts, stored_course
+from tester.instructor.roster.downloads.one_for_each_student import HandIn
 from tester.instructor.roster.migrate import open_store, recall_shown
-from tester.instructor.roster.points import Points, derive, without_work
+from tester.instructor.roster.points import Points, derive, students_without_work
 from tester.instructor.roster.read_class import read_class
+from tester.instructor.roster.semester_records import SemesterRecords, stored_course
 from tester.instructor.roster.slip_days import overspent
 from tester.instructor.roster.todays_rules import CourseFile, check_course_file, record_policies, with_todays_rules
 from tester.instructor.similar.similar_code import GIVES_RAFT, FlaggedPairs, flagged_pairs, similar_line
@@ -127,11 +127,11 @@ def grade(out: Console, err: Console, request: GradeRequest) -> int:
             _mark_as_pending(err, store, grading, request.out)
             with contextlib.ExitStack() as stack:
                 pool = cache(lambda: stack.enter_context(contextlib.closing(_pool(request, grading.inputs))))
-                _do(err, store, grading, request, pool)
+                _make_missing_runs(err, store, grading, request, pool)
                 has_all_reports = _record(err, store, grading, request.out, pool)
             points = _show(out, err, store, grading, request)
             _print_warnings(err, grading, points, has_drift=bool(differences))
-            grading.facts.save(store)
+            grading.records.save(store)
         except KeyboardInterrupt:
             say_stopped(err, f"stopped; the results are saved; to continue, run the same command again{reminder}")
             return STOPPED
@@ -219,7 +219,7 @@ class _Grading:
 
     rules: Rules
     whole: Rules
-    facts: Facts
+    records: SemesterRecords
     submissions: list[Submission]
     refusals: list[Refusal]
     inputs: InputWatch
@@ -232,19 +232,19 @@ def _begin(
     """Reads the submissions and plans their runs. Stores both, so that the command can continue after a stop."""
     earlier = json.loads(store.fact("course", "{}"))
     rules = _as_begun(err, rules, earlier)
-    facts, file, whole, download = _read(err, store, request, rules)
-    titles = facts.roster.titles()
+    records, file, whole, download = _read(err, store, request, rules)
+    titles = records.roster.titles()
     results = [replace(new.result, original=titles.get(key, new.original)) for key, new in download.items()]
     submissions = [result for result in results if isinstance(result, Submission)]
     refusals = [result for result in results if isinstance(result, Refusal)]
     # A student's seeds are derived from the handle, which stays the same when a list spells the name differently.
-    handles = facts.roster.handles()
+    handles = records.roster.handles()
     seeded = (replace(submission, original=handles[submission.name]) for submission in submissions)
     plan = list(jobs_of(rules, seeded, seeds, store.seeds_before))
     kind = "hidden" if isinstance(seeds, HiddenSeeds) else "public"
     inputs = InputWatch()
     with store.transaction():
-        facts.save(store)
+        records.save(store)
         store.begin(
             results,
             plan,
@@ -260,14 +260,14 @@ def _begin(
         if request.course.instructor.value("given_raft"):
             store.set_fact(GIVES_RAFT, "true")
         record_tests(store, rules.parts, [submission.digest for submission in submissions])
-    _print_kept(err, facts, rules, download, rules.changed_since(earlier))
-    return _Grading(rules, whole, facts, submissions, refusals, inputs, flagged_pairs(store))
+    _print_kept(err, records, rules, download, rules.changed_since(earlier))
+    return _Grading(rules, whole, records, submissions, refusals, inputs, flagged_pairs(store))
 
 
 def _print_warnings(err: Console, grading: _Grading, points: Points, *, has_drift: bool) -> None:
     """Prints what the instructor should check before publishing the `points`."""
-    facts, rules, whole = grading.facts, grading.rules, grading.whole
-    warn(err, *changes(facts, points, rules.parts), *_missing(facts, rules), *_overspent(facts, whole, points))
+    records, rules, whole = grading.records, grading.rules, grading.whole
+    warn(err, *changes(records, points, rules.parts), *_missing(records, rules), *_overspent(records, whole, points))
     if has_drift:
         warn(err, "the students' lab differs from the files that `tester grade` used; the differences are listed above")
     for line in unrun_lines((score, unrun_causes(score, rules.parts)) for score in points.scores.values()):
@@ -276,11 +276,11 @@ def _print_warnings(err: Console, grading: _Grading, points: Points, *, has_drif
 
 def _read(
     err: Console, store: Store, request: GradeRequest, rules: Rules
-) -> tuple[Facts, CourseFile, Rules, dict[str, Taken]]:
-    """Loads the term's stored facts, and adds this command's input: submissions, and lists of students and lateness.
+) -> tuple[SemesterRecords, CourseFile, Rules, dict[str, HandIn]]:
+    """Loads the semester's records, and adds this command's input: submissions, and lists of students and lateness.
 
-    Returns four values: the facts; the record of where the course file is; the rules of all parts, including parts that
-    were graded earlier; and this command's submissions by roster key.
+    Returns four values: the records; where the course file is; the rules of all parts, including parts that were graded
+    earlier; and this command's submissions by roster key.
     """
     known = CourseFile.load(store)
     if request.course.path is None and known.parts:
@@ -289,28 +289,28 @@ def _read(
             f"the results in {request.out} were graded with {path}, which this command would ignore; add --course "
             f"{path}, or name another folder with --out"
         )
-    facts, file = Facts.load(store), known.after(request.course.path, request.out, rules.parts)
+    records, file = SemesterRecords.load(store), known.after(request.course.path, request.out, rules.parts)
     warn(err, *check_course_file(store, request.course, file.parts))
     whole, warnings = with_todays_rules(store, rules, request.course, file.parts)
-    warn(err, *recall_shown(facts, store), *warnings)
+    warn(err, *recall_shown(records, store), *warnings)
     sources = ClassInput(**{field.name: getattr(request, field.name) for field in fields(ClassInput)})
-    download = read_class(err, facts, sources, rules, whole, store.outcomes)
-    _record_scales(facts, request.course.instructor, rules)
-    warn(err, *days_that_stay(facts, stored_course(store), whole))
-    return facts, file, whole, download
+    download = read_class(err, records, sources, rules, whole, store.outcomes)
+    _record_scales(records, request.course.instructor, rules)
+    warn(err, *days_that_stay(records, stored_course(store), whole))
+    return records, file, whole, download
 
 
-def _record_scales(facts: Facts, table: InstructorTable, rules: Rules) -> None:
+def _record_scales(records: SemesterRecords, table: InstructorTable, rules: Rules) -> None:
     """Records the maximum grade (`of` in course.toml) of each part that has no scale yet.
 
     The reports can then show the scaled grades before `tester gradebook` has run.
     """
-    known = {part for scale in facts.scales for part in scale.parts}
+    known = {part for scale in records.scales for part in scale.parts}
     for part in rules.parts:
         if part in known or not rules.points_of(part):  # 0 points cannot be scaled
             continue
         if out_of := table.value("of", [part], "--of"):
-            facts.set_scale(Scale((part,), Decimal(str(out_of))))
+            records.set_scale(Scale((part,), Decimal(str(out_of))))
 
 
 def _dry_run(out: Console, err: Console, request: GradeRequest, rules: Rules) -> int:
@@ -321,15 +321,15 @@ def _dry_run(out: Console, err: Console, request: GradeRequest, rules: Rules) ->
         open_store(request.out if (request.out / GRADES).exists() else Path(empty)) as store,
     ):
         rules = _as_begun(err, rules, json.loads(store.fact("course", "{}")))
-        facts, _, whole, download = _read(err, store, request, rules)
-        points = derive(facts, whole, store.outcomes)
-    print_submissions(out, rules.parts, facts, points, download)
-    distinct = {taken.result.digest for taken in download.values() if isinstance(taken.result, Submission)}
+        records, _, whole, download = _read(err, store, request, rules)
+        points = derive(records, whole, store.outcomes)
+    print_submissions(out, rules.parts, records, points, download)
+    distinct = {hand_in.result.digest for hand_in in download.values() if isinstance(hand_in.result, Submission)}
     say(out, cpu_time_sentence(rules, len(distinct) or 1))
-    warn(err, *(f"after grading, {line}" for line in changes(facts, points, rules.parts)), *_missing(facts, rules))
+    warn(err, *(f"after grading, {line}" for line in changes(records, points, rules.parts)), *_missing(records, rules))
     warn(err, *_drift(request, rules))
     say(err, "nothing was graded; to grade, leave out --dry-run")
-    return _UNFINISHED if any(isinstance(taken.result, Refusal) for taken in download.values()) else 0
+    return _UNFINISHED if any(isinstance(hand_in.result, Refusal) for hand_in in download.values()) else 0
 
 
 def _drift(request: GradeRequest, rules: Rules) -> list[str]:
@@ -337,14 +337,14 @@ def _drift(request: GradeRequest, rules: Rules) -> list[str]:
     return drift(lab, request.course, rules.parts) if lab else []
 
 
-def _overspent(facts: Facts, term: Rules, points: Points) -> list[str]:
-    titles, found = facts.roster.titles(), overspent(facts, term, points)
+def _overspent(records: SemesterRecords, term: Rules, points: Points) -> list[str]:
+    titles, found = records.roster.titles(), overspent(records, term, points)
     return [f"{plain(titles[key])}, {part}: {why}" for (key, part), why in found.items()]
 
 
-def _missing(facts: Facts, rules: Rules) -> list[str]:
-    titles = facts.roster.titles()
-    names = "; ".join(sorted(plain(titles[key]) for key in without_work(facts, rules.parts)))
+def _missing(records: SemesterRecords, rules: Rules) -> list[str]:
+    titles = records.roster.titles()
+    names = "; ".join(sorted(plain(titles[key]) for key in students_without_work(records, rules.parts)))
     return [f"no submission for {', '.join(rules.parts)}: {names}"] if names else []
 
 
@@ -410,15 +410,17 @@ def _as_begun(err: Console, rules: Rules, earlier: Mapping[str, Any]) -> Rules:
     return rules.as_begun(earlier)
 
 
-def _print_kept(err: Console, facts: Facts, rules: Rules, keys: Collection[str], changed: Sequence[str]) -> None:
+def _print_kept(
+    err: Console, records: SemesterRecords, rules: Rules, keys: Collection[str], changed: Sequence[str]
+) -> None:
     """Prints which results of earlier gradings are kept.
 
     Args:
         keys: the roster keys of the authors who are being graded now.
         changed: the parts whose rules have changed since they were last graded.
     """
-    titles = facts.roster.titles()
-    stored = [(key, part, work) for key, by_part in facts.work.items() for part, work in by_part.items()]
+    titles = records.roster.titles()
+    stored = [(key, part, work) for key, by_part in records.work.items() for part, work in by_part.items()]
     others = sorted(
         {plain(titles.get(key, old.original)) for key, part, old in stored if part in rules.parts and key not in keys}
     )
@@ -452,7 +454,9 @@ def _mark_as_pending(err: Console, store: Store, grading: _Grading, out: Path) -
         write(store, grading.whole, out, partial(_warn_of_edit, err), similar=grading.similar)
 
 
-def _do(err: Console, store: Store, grading: _Grading, request: GradeRequest, pool: Callable[[], Pool]) -> None:
+def _make_missing_runs(
+    err: Console, store: Store, grading: _Grading, request: GradeRequest, pool: Callable[[], Pool]
+) -> None:
     """Makes the missing runs. `pool` is called only if there are any, because it may have to reach a cluster."""
     rules = grading.rules
     missing, count = needed_jobs(store, rules.tests), store.count()
@@ -472,7 +476,7 @@ def _do(err: Console, store: Store, grading: _Grading, request: GradeRequest, po
 
 def _record(err: Console, store: Store, grading: _Grading, out: Path, pool: Callable[[], Pool]) -> bool:
     """Writes the results, and then adds the code to the stored reports. Returns False if Ctrl-C ended the latter."""
-    runs = unrecorded_runs(store, derive(grading.facts, grading.whole, store.outcomes).scores.values())
+    runs = unrecorded_runs(store, derive(grading.records, grading.whole, store.outcomes).scores.values())
     if not runs:
         return True
     write(store, grading.whole, out, partial(_warn_of_edit, err), similar=grading.similar)

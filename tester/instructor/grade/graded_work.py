@@ -19,10 +19,10 @@ from tester.course.submission.submission_names import write_files
 from tester.engine.graded import graded_test
 from tester.engine.status import Status
 from tester.instructor.course_folder.course_defaults import course_here
-from tester.instructor.roster.facts import Facts
 from tester.instructor.roster.matching import near
 from tester.instructor.roster.migrate import open_store
 from tester.instructor.roster.names_in_part import NamesInPart
+from tester.instructor.roster.semester_records import SemesterRecords
 from tester.instructor.spreadsheets.safe_text import plain
 from tester.instructor.spreadsheets.spreadsheet import SheetRow
 
@@ -66,10 +66,10 @@ def graded_work(results: Path, name: str, test: str) -> GradedWork:
     with TemporaryDirectory(prefix="raftlab-replay-") as copy:
         copy_grading(results, Path(copy))
         with open_store(Path(copy)) as store:
-            facts = Facts.load(store)
-            work = _work_of(facts, name, part)
+            records = SemesterRecords.load(store)
+            work = _work_of(records, name, part)
             runs = [run for run in store.outcomes(work.digest) if run.job.test == test]
-    author = plain(facts.roster.titles()[work.name])
+    author = plain(records.roster.titles()[work.name])
     if not runs:
         raise UsageError(f"{results} has no run of {test} on the work of {author}; grade {part} first")
     folder = results / REPLAYED / f"{work.name}-{part}"
@@ -79,11 +79,11 @@ def graded_work(results: Path, name: str, test: str) -> GradedWork:
     return GradedWork(author, folder, runs)
 
 
-def _work_of(facts: Facts, name: str, part: str) -> Submission:
-    keys = NamesInPart(facts, part).meant_by(SheetRow("--student", {"name": name.strip()}))
+def _work_of(records: SemesterRecords, name: str, part: str) -> Submission:
+    keys = NamesInPart(records, part).meant_by(SheetRow("--student", {"name": name.strip()}))
     if not keys:
-        raise UsageError(f"no student or team is called {name}{near(name, facts.roster.titles().values())}")
-    counted, teams = facts.counted(), facts.roster.teams_in(part)
+        raise UsageError(f"no student or team is called {name}{near(name, records.roster.titles().values())}")
+    counted, teams = records.counted(), records.roster.teams_in(part)
     # The members of a team that is graded like one student have no work of their own.
     authors = (key if part in counted.get(key, {}) or key not in teams else teams[key].author for key in keys)
     works = [counted[key][part] for key in authors if part in counted.get(key, {})]

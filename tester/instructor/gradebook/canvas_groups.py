@@ -25,7 +25,7 @@ _SETTING = "Assign grades to each student individually"
 
 def check_one_grade_per_group(upload: Upload, keys_of_rows: Sequence[dict[str, str]], parts: Sequence[str]) -> None:
     """Raises `UsageError` if the members of a team get different points. `keys_of_rows` is from `Upload.match`."""
-    teams_in = {part: upload.matcher.facts.roster.teams_in(part) for part in parts}
+    teams_in = {part: upload.matcher.records.roster.teams_in(part) for part in parts}
     totals_by_team: dict[tuple[str, str], set[Decimal | None]] = defaultdict(set)
     for student, keys in zip(upload.students, keys_of_rows, strict=True):
         has_points = bool(keys) and not any(upload.obstacle(key, part) for part, key in keys.items())
@@ -57,7 +57,7 @@ def possible_groups(upload: Upload, row: SheetRow, student: Student, keys: dict[
 
     Such a file may be the work of an unknown team, since Canvas names a team's file with the ID of one member.
     """
-    students = upload.matcher.facts.roster.students
+    students = upload.matcher.records.roster.students
     if not keys or not upload.points.scores.keys() >= {*keys.values()}:
         return []
     if any(students[key].is_team for key in keys.values()):

@@ -305,7 +305,7 @@ def _check_zeros(upload: Upload, export: Export) -> None:
     """Raises `UsageError` if a student who seems to have submitted nothing may be an author of graded work."""
     if export.is_moodle or all(export.keys_of_rows):  # Moodle's worksheet shows who has submitted something
         return
-    teams_by_part = upload.matcher.facts.roster.teams
+    teams_by_part = upload.matcher.records.roster.teams
     of_teams = {(team.author, part) for part, teams in teams_by_part.items() for team in teams if team.members}
     with_authors = export.listed_work() | of_teams
     if names := sorted({name for work, name in upload.graded().items() if work not in with_authors}):

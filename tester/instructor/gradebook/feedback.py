@@ -32,9 +32,9 @@ from tester.instructor.results.write_results import report_files
 from tester.instructor.roster.downloads.download_names import owners_in
 from tester.instructor.roster.downloads.identity import owner_of
 from tester.instructor.roster.downloads.students_in_list import identity_in, name_in, numbers_in
-from tester.instructor.roster.facts import Work
 from tester.instructor.roster.points import reasons_for
 from tester.instructor.roster.roster import Student
+from tester.instructor.roster.semester_records import Work
 from tester.instructor.spreadsheets.archives import packed
 from tester.instructor.spreadsheets.safe_text import plain
 from tester.instructor.spreadsheets.spreadsheet import SheetRow
@@ -71,8 +71,8 @@ class Reports:
     def __init__(self, store: Store, upload: Upload, scale: Scale, *, system: str) -> None:
         self._store, self._upload, self._scale, self._system = store, upload, scale, system
         self._is_moodle = system == moodle.NAME
-        self._points, self._roster = upload.points, upload.matcher.facts.roster
-        self._counted, self._titles = upload.matcher.facts.counted(), self._roster.titles()
+        self._points, self._roster = upload.points, upload.matcher.records.roster
+        self._counted, self._titles = upload.matcher.records.counted(), self._roster.titles()
         self._teams = {part: self._roster.teams_in(part) for part in scale.parts}
         self._sharers: dict[tuple[str, str], list[str]] = defaultdict(list)
         """Maps (part, file name) to the roster keys for which that file counts."""

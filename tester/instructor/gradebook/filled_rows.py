@@ -107,7 +107,7 @@ class FilledRows:
     def fill(self, rows: Sequence[SheetRow], keys_of_rows: Sequence[dict[str, str]]) -> None:
         """Sets the attributes, and stores which grades are written. `keys_of_rows` is the result of `Upload.match`."""
         students = self._upload.students
-        titles = self._upload.matcher.facts.roster.titles()
+        titles = self._upload.matcher.records.roster.titles()
         cells = self._exported_cells(rows)
         self._written = WrittenGrades(self._store, self._assignment, cells, is_canvas=self._is_canvas)
         for row, cell, keys, student in zip(rows, cells, keys_of_rows, students, strict=True):

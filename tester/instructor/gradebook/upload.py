@@ -21,12 +21,12 @@ from tester.instructor.roster.double_extensions import check_extended_once
 from tester.instructor.roster.downloads.identity import CANVAS, owner_of
 from tester.instructor.roster.downloads.students_in_list import NamesFile, identity_in, name_in, read_names
 from tester.instructor.roster.exceptions_list import apply_exceptions
-from tester.instructor.roster.facts import Facts, stored_course
 from tester.instructor.roster.matching import Matcher
 from tester.instructor.roster.migrate import recall_shown
 from tester.instructor.roster.points import Points, derive, missing_students
 from tester.instructor.roster.renaming import apply_names
 from tester.instructor.roster.roster import Student, Team
+from tester.instructor.roster.semester_records import SemesterRecords, stored_course
 from tester.instructor.roster.slip_days import overspent
 from tester.instructor.roster.teams import claim_work, default_group, read_teams, set_teams
 from tester.instructor.roster.todays_rules import CourseFile, check_course_file, with_todays_rules
@@ -53,7 +53,7 @@ class Upload:
             raise UsageError(
                 f"--parts must name one or more of the parts graded in {self._out}: {', '.join(stored.parts)}"
             )
-        self._facts, known = Facts.load(store), CourseFile.load(store)
+        self._records, known = SemesterRecords.load(store), CourseFile.load(store)
         self._path = course.path or known.find(self._out)
         if self._path is None and not {*known.parts}.isdisjoint(parts):
             raise UsageError(
@@ -64,12 +64,12 @@ class Upload:
         self._file = known.after(self._path, self._out, parts if course.path else ())
         about_file = check_course_file(store, course, self._file.parts)
         self.rules, warnings = with_todays_rules(store, Rules(stored.name, ()), self._course, self._file.parts)
-        corrected = recall_shown(self._facts, store)
+        corrected = recall_shown(self._records, store)
         self._on_pages = self._page_details()
         self._is_outdated = bool(corrected) or self.rules.as_json() != stored.as_json()
-        self.notes = [*about_file, *corrected, *warnings, *days_that_stay(self._facts, stored, self.rules)]
+        self.notes = [*about_file, *corrected, *warnings, *days_that_stay(self._records, stored, self.rules)]
         self._names = NamesFile() if names is None else read_names(names, self.notes.append)
-        self.matcher = Matcher(self._facts, parts, self._names.names)
+        self.matcher = Matcher(self._records, parts, self._names.names)
         self.matcher.notes = self.notes
         apply_names(self.matcher)
         self.matcher.record(self._names.roster, enrols=True)
@@ -111,7 +111,7 @@ class Upload:
         """Adds the gradebook's students and the teams to the roster. Returns the roster entry for each row."""
         matcher = self.matcher
         of_teams = () if teams is None else read_teams(teams, matcher)
-        claim_work(self._facts, of_teams or rows)
+        claim_work(self._records, of_teams or rows)
         students = matcher.record([*map(identity_in, rows)], enrols=True)
         if teams is None:
             for text in set_teams(matcher, rows, students, replaces="none"):
@@ -120,16 +120,16 @@ class Upload:
             self._set_teams(teams, of_teams)
         matcher.add_ids(self._names.ids)
         self.notes += default_group(rows)
-        self._facts.check_uncontested()
+        self._records.check_uncontested()
         return students
 
     def _compute_points(self) -> None:
         """Sets `self.points`, using the current rules and exceptions."""
         if self._path is not None:
-            self.notes += apply_exceptions(self._facts, self._path, self.rules, self._parts)
-        check_extended_once(self._facts, self.rules, self._path)
-        self.points = derive(self._facts, self.rules, self._store.outcomes)
-        self._overspent = overspent(self._facts, self.rules, self.points)
+            self.notes += apply_exceptions(self._records, self._path, self.rules, self._parts)
+        check_extended_once(self._records, self.rules, self._path)
+        self.points = derive(self._records, self.rules, self._store.outcomes)
+        self._overspent = overspent(self._records, self.rules, self.points)
         # Without the course file that a part was graded with, the course's own tests would seem to be gone.
         known = [part for part in self._parts if (part in self._file.parts) == (self._path is not None)]
         self.outdated = outdated_results(self._store, known, self.points.scores.values())
@@ -137,7 +137,7 @@ class Upload:
     def _keys_of_rows(self, rows: Sequence[SheetRow]) -> list[dict[str, str]]:
         """Returns the result of `match`. Raises `UsageError` if two rows would get the same student's points."""
         graded = self.graded()
-        teams_in = {part: self._facts.roster.teams_in(part) for part in self._parts}
+        teams_in = {part: self._records.roster.teams_in(part) for part in self._parts}
         found = []
         first_rows: dict[str, SheetRow] = {}
         for row, student in zip(rows, self.students, strict=True):
@@ -180,35 +180,37 @@ class Upload:
         return SubmissionScore(tuple(scored for scored in parts if scored.part in keys or not scored.is_graded))
 
     def set_scale(self, scale: Scale) -> None:
-        self._facts.set_scale(scale)
+        self._records.set_scale(scale)
 
     def store(self) -> None:
         """Saves the updated roster and rules. Rewrites the result files if they are now out of date."""
-        before = self._facts.shown
-        self.notes += changes(self._facts, self.points, ())
-        now, self._facts.shown = self._facts.shown, before
+        before = self._records.shown
+        self.notes += changes(self._records, self.points, ())
+        now, self._records.shown = self._records.shown, before
         with self._store.transaction():
-            self._facts.save(self._store)
+            self._records.save(self._store)
             self._file.save(self._store, self._course)
             self._store.set_fact("course", json.dumps(self.rules.as_json()))
-        scores, scales = self.points.scores.values(), tuple(self._facts.scales)  # the scores have the earlier scales
+        scores, scales = self.points.scores.values(), tuple(self._records.scales)  # the scores have the earlier scales
         is_rescaled = any(grade_cells(score) != grade_cells(replace(score, scales=scales)) for score in scores)
         if now != before or self._is_outdated or is_rescaled or self._page_details() != self._on_pages:
             write(self._store, self.rules, self._out, self._note_edit)
-            self._facts.shown = now
-            self._facts.save(self._store)
+            self._records.shown = now
+            self._records.save(self._store)
         else:
-            write_roster(self._facts, self.rules, self._out, self._note_edit)
+            write_roster(self._records, self.rules, self._out, self._note_edit)
 
     def _page_details(self) -> tuple[object, ...]:
         """Returns the details on the result pages, other than points, that reading a gradebook can change.
 
         These are the students' names, who has handed in nothing, who is Canvas's test student, and the teams.
         """
-        facts = self._facts
-        trials = [key for key, student in facts.roster.students.items() if student.is_trial]
-        teams = {part: {key: team.author for key, team in facts.roster.teams_in(part).items()} for part in self._parts}
-        return facts.roster.titles(), missing_students(facts, self.rules.parts), trials, teams
+        records = self._records
+        trials = [key for key, student in records.roster.students.items() if student.is_trial]
+        teams = {
+            part: {key: team.author for key, team in records.roster.teams_in(part).items()} for part in self._parts
+        }
+        return records.roster.titles(), missing_students(records, self.rules.parts), trials, teams
 
     def _note_edit(self, file: Path, copy: Path) -> None:
         self.notes.append(
@@ -230,7 +232,7 @@ class Upload:
 
     def _check_senders(self, path: Path) -> None:
         """Raises `UsageError` if a team's file from Canvas bears the ID of a student who is not in that team."""
-        roster = self._facts.roster
+        roster = self._records.roster
         by_id = {value: who for who in roster.students.values() for kind, value in who.ids if kind == CANVAS}
         for part in self._parts:
             for team in roster.teams.get(part, ()):
@@ -244,7 +246,7 @@ class Upload:
 
     def _canvas_sender(self, team: Team, part: str, by_id: Mapping[str, Student]) -> Student | None:
         """Returns the student whose Canvas ID is in the name of the team's file, if there is one."""
-        work = self._facts.work.get(team.author, {}).get(part)
+        work = self._records.work.get(team.author, {}).get(part)
         if not work or not team.members or team.is_shared:
             return None
         owner = owner_of(work.handed_in)

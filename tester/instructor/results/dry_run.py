@@ -20,9 +20,9 @@ from tester.course.submission.given_files import own_files
 from tester.course.submission.submission import Refusal, Submission
 from tester.instructor.results.results_json import days_sentence
 from tester.instructor.results.unrun_work import REMEDY, foreseen_causes
-from tester.instructor.roster.downloads.one_for_each_student import Taken
-from tester.instructor.roster.facts import Facts
+from tester.instructor.roster.downloads.one_for_each_student import HandIn
 from tester.instructor.roster.points import Points
+from tester.instructor.roster.semester_records import SemesterRecords
 from tester.instructor.spreadsheets.safe_text import plain
 
 _WIDEST_NAME = 24
@@ -50,15 +50,15 @@ class _Line(NamedTuple):
 
 
 def print_submissions(
-    out: Console, parts: Sequence[str], facts: Facts, points: Points, download: Mapping[str, Taken]
+    out: Console, parts: Sequence[str], records: SemesterRecords, points: Points, download: Mapping[str, HandIn]
 ) -> None:
     """Prints a line for each submission in `download`, whose keys are the authors' roster keys.
 
     The members of a team share a line, unless their lateness differs.
     """
-    titles = facts.roster.titles()
+    titles = records.roster.titles()
     names_by_line: dict[_Line, list[str]] = {}
-    for key, works in facts.counted().items():
+    for key, works in records.counted().items():
         work = works.get(parts[0])
         if work is None or work.name not in download:
             continue

@@ -33,8 +33,8 @@ from tester.instructor.results.results_folder import ResultsWriter, is_ours
 from tester.instructor.results.results_json import as_bytes, refusal_json, submission_json
 from tester.instructor.results.similar_failures import failing_alike
 from tester.instructor.results.student_page import failure_folder, refusal_page, student_page
-from tester.instructor.roster.facts import Facts
 from tester.instructor.roster.points import Points, derive, missing_students
+from tester.instructor.roster.semester_records import SemesterRecords
 from tester.instructor.similar.similar_code import FlaggedPairs, flagged_pairs
 from tester.instructor.spreadsheets.safe_text import cell
 
@@ -75,8 +75,8 @@ def write(
     Raises:
         UsageError: `out` cannot be written.
     """
-    facts = Facts.load(store)
-    points = derive(facts, rules, store.outcomes)
+    records = SemesterRecords.load(store)
+    points = derive(records, rules, store.outcomes)
     if settle:
         points.scores = {key: score.settled() for key, score in points.scores.items()}
     scores, refusals = list(points.scores.values()), points.refusals
@@ -100,16 +100,16 @@ def write(
         if workbook is not None:
             tree.write("class.xlsx", workbook)
         tree.write("class.json", as_bytes(class_json(scores, refusals, rules.name, rules.tests)))
-        missing = missing_students(facts, rules.parts)
+        missing = missing_students(records, rules.parts)
         tree.write("index.html", class_page(scores, refusals, rules.name, missing, similar.by_parts, paths_by_student))
-        tree.write(_ROSTER, roster_csv(facts, rules.parts))
+        tree.write(_ROSTER, roster_csv(records, rules.parts))
     return points
 
 
-def write_roster(facts: Facts, rules: Rules, out: Path, on_kept: Callable[[Path, Path], object]) -> None:
+def write_roster(records: SemesterRecords, rules: Rules, out: Path, on_kept: Callable[[Path, Path], object]) -> None:
     """Like `write`, but writes only students.csv and keeps the other files."""
     with ResultsWriter(out, on_kept) as tree:
-        tree.write(_ROSTER, roster_csv(facts, rules.parts))
+        tree.write(_ROSTER, roster_csv(records, rules.parts))
         tree.keep_others()
 
 
@@ -157,13 +157,13 @@ def _report_files(
     return found
 
 
-def roster_csv(facts: Facts, parts: Sequence[str]) -> bytes:
+def roster_csv(records: SemesterRecords, parts: Sequence[str]) -> bytes:
     """Returns CSV with a row for each student, including those who handed in nothing."""
-    teams = {part: team_of for part in parts if (team_of := facts.roster.teams_in(part))}
-    missing = missing_students(facts, parts)
+    teams = {part: team_of for part in parts if (team_of := records.roster.teams_in(part))}
+    missing = missing_students(records, parts)
     lines = [["student", "key", "names", "addresses and IDs", "no submission", *(f"team in {p}" for p in teams)]]
-    for key, title in sorted(facts.roster.titles().items(), key=lambda item: item[1]):
-        if not (student := facts.roster.students[key]).is_team:
+    for key, title in sorted(records.roster.titles().items(), key=lambda item: item[1]):
+        if not (student := records.roster.students[key]).is_team:
             lists = student.names, {value for _, value in student.ids}, missing.get(title, ())
             in_teams = (team_of[key].name if key in team_of else "" for team_of in teams.values())
             lines.append([title, key, *(" / ".join(sorted(values)) for values in lists), *in_teams])

@@ -9,15 +9,15 @@ from labrpc.errors import UsageError
 from tester.course.submission.submission import Refusal
 from tester.course.submission.submission_names import alike
 from tester.instructor.roster.downloads.identity import CANVAS, Identity, identity_of
-from tester.instructor.roster.downloads.one_for_each_student import Taken, one_of
-from tester.instructor.roster.facts import SECOND
+from tester.instructor.roster.downloads.one_for_each_student import HandIn, one_of
 from tester.instructor.roster.matching import Matcher
 from tester.instructor.roster.roster import Roster, Student, Team
+from tester.instructor.roster.semester_records import SECOND
 from tester.instructor.roster.team_index import TeamIndex
 from tester.instructor.spreadsheets.safe_text import plain
 
 
-def by_author(matcher: Matcher, download: Sequence[Taken]) -> dict[str, Taken]:
+def by_author(matcher: Matcher, download: Sequence[HandIn]) -> dict[str, HandIn]:
     """Maps each author's roster key to the author's submission. Unknown students are added to the roster.
 
     If an author has several submissions, at most one is graded.
@@ -25,22 +25,22 @@ def by_author(matcher: Matcher, download: Sequence[Taken]) -> dict[str, Taken]:
     Raises:
         UsageError: it is unclear which student a file belongs to, or a member of a team also handed in work alone.
     """
-    identities = [identity_of(taken) for taken in download]
+    identities = [identity_of(hand_in) for hand_in in download]
     namesakes = _Namesakes(matcher)
-    index = TeamIndex(matcher.facts.roster)
+    index = TeamIndex(matcher.records.roster)
     teams = [_team(matcher, index, identity) for identity in identities]
     alone = [identity for identity, team in zip(identities, teams, strict=True) if team is None]
     students = iter(matcher.record(alone, enrols=True))
-    submissions: dict[str, list[Taken]] = {}
-    for taken, identity, team in zip(download, identities, teams, strict=True):
+    submissions: dict[str, list[HandIn]] = {}
+    for hand_in, identity, team in zip(download, identities, teams, strict=True):
         author = team or next(students)
         assert author is not None
-        namesakes.check_in_download(author, identity, taken.among)
+        namesakes.check_in_download(author, identity, hand_in.among)
         if team is None:
             namesakes.warn_if_graded_before(author, identity)
-        file = taken.handed_in if team else taken.result.handed_in
-        result = replace(taken.result, name=author.key, original=identity.name, handed_in=file)
-        submissions.setdefault(author.key, []).append(replace(taken, result=result))
+        file = hand_in.handed_in if team else hand_in.result.handed_in
+        result = replace(hand_in.result, name=author.key, original=identity.name, handed_in=file)
+        submissions.setdefault(author.key, []).append(replace(hand_in, result=result))
     return _one_for_each_author(matcher, submissions)
 
 
@@ -49,9 +49,9 @@ class _Namesakes:
 
     def __init__(self, matcher: Matcher) -> None:
         self._notes = matcher.notes
-        students = matcher.facts.roster.students
+        students = matcher.records.roster.students
         self._earlier_keys = {*students}
-        with_work = (who for who in students.values() if who.key in matcher.facts.work)
+        with_work = (who for who in students.values() if who.key in matcher.records.work)
         self._names_with_work = {alike(name) for who in with_work for name in who.names}
         self._first_by_name: dict[str, tuple[Student, Identity]] = {}
 
@@ -80,11 +80,11 @@ class _Namesakes:
             )
 
 
-def _one_for_each_author(matcher: Matcher, submissions: dict[str, list[Taken]]) -> dict[str, Taken]:
-    roster = matcher.facts.roster
+def _one_for_each_author(matcher: Matcher, submissions: dict[str, list[HandIn]]) -> dict[str, HandIn]:
+    roster = matcher.records.roster
     for part in matcher.parts:
         _check_not_alone_and_in_team(roster, part, submissions)
-    chosen: dict[str, Taken] = {}
+    chosen: dict[str, HandIn] = {}
     for key, own in submissions.items():
         chosen |= _choose_one(roster.students[key], own)
     return chosen
@@ -120,7 +120,7 @@ def _team(matcher: Matcher, index: TeamIndex, identity: Identity) -> Student | N
                     "members with --teams FILE"
                 )
             )
-        if _is_sent_by_stranger(identity, team, matcher.facts.roster):
+        if _is_sent_by_stranger(identity, team, matcher.records.roster):
             matcher.notes.append(
                 plain(
                     f"{identity.where} was submitted with a Canvas ID that belongs to no member of the team "
@@ -141,19 +141,19 @@ def _is_sent_by_stranger(file: Identity, team: Team, roster: Roster) -> bool:
     return True
 
 
-def _rank(taken: Taken) -> int:
+def _rank(hand_in: HandIn) -> int:
     """Ranks a tidy submission first, then one whose code had to be searched for, and a refused one last."""
-    if isinstance(taken.result, Refusal):
+    if isinstance(hand_in.result, Refusal):
         return 2
-    return 1 if taken.result.found_in else 0
+    return 1 if hand_in.result.found_in else 0
 
 
-def _choose_one(author: Student, files: Sequence[Taken]) -> dict[str, Taken]:
-    if all(taken.owners for taken in files) and len({taken.among for taken in files}) == 1:
-        return {author.key: one_of({taken.handed_in: taken for taken in files})}
+def _choose_one(author: Student, files: Sequence[HandIn]) -> dict[str, HandIn]:
+    if all(hand_in.owners for hand_in in files) and len({hand_in.among for hand_in in files}) == 1:
+        return {author.key: one_of({hand_in.handed_in: hand_in for hand_in in files})}
     first, *others = sorted(files, key=_rank)
     reason = f"there is another submission called {author.name}; only that one is graded"
-    keys = {f"{author.key}{SECOND}{number}": taken for number, taken in enumerate(others, 2)}
+    keys = {f"{author.key}{SECOND}{number}": hand_in for number, hand_in in enumerate(others, 2)}
     return {author.key: first} | {
-        key: replace(taken, result=Refusal(key, reason, author.name)) for key, taken in keys.items()
+        key: replace(hand_in, result=Refusal(key, reason, author.name)) for key, hand_in in keys.items()
     }

@@ -1,7 +1,7 @@
 """Lists the points that have changed since they were last shown to the instructor.
 
 Each message names the student, the old and the new points, and the cause. The points that were last shown are stored in
-`Facts.shown`. So if a command changes points but is interrupted, the next command still lists the change.
+`SemesterRecords.shown`. So if a command changes points but is interrupted, the next command still lists the change.
 """
 
 from __future__ import annotations
@@ -14,24 +14,24 @@ from tester.course.settings.course_rules import Rules
 from tester.course.settings.days_late import shown_days
 from tester.course.settings.rounding import shown
 from tester.course.submission.submission import Submission
-from tester.instructor.roster.facts import Facts, Shown
 from tester.instructor.roster.points import Points
+from tester.instructor.roster.semester_records import SemesterRecords, Shown
 from tester.instructor.spreadsheets.safe_text import plain
 
 _DEDUCTION = "late deduction"
 
 
-def changes(facts: Facts, points: Points, graded: Collection[str]) -> list[str]:
-    """Returns a message for each student and part whose points have changed, and updates `facts.shown` to `points`.
+def changes(records: SemesterRecords, points: Points, graded: Collection[str]) -> list[str]:
+    """Returns a message for each student and part whose points have changed, and updates `records.shown` to `points`.
 
     `graded` holds the parts that this command grades. A student's first points in such a part are not a change.
     """
-    titles = facts.roster.titles()
-    before = facts.shown
-    facts.shown = _now_shown(points, before)
+    titles = records.roster.titles()
+    before = records.shown
+    records.shown = _now_shown(points, before)
     messages = []
-    for key in dict.fromkeys((*before, *facts.shown)):
-        olds, news = before.get(key, {}), facts.shown.get(key, {})
+    for key in dict.fromkeys((*before, *records.shown)):
+        olds, news = before.get(key, {}), records.shown.get(key, {})
         for part in sorted(olds.keys() | (news.keys() - {*graded})):
             old, new = olds.get(part), news.get(part)
             if old and new and old.points == new.points:
@@ -45,7 +45,7 @@ def changes(facts: Facts, points: Points, graded: Collection[str]) -> list[str]:
 
 
 def _now_shown(points: Points, before: dict[str, dict[str, Shown]]) -> dict[str, dict[str, Shown]]:
-    """Returns the new `Facts.shown`. A part whose points are not yet final keeps its entry from `before`."""
+    """Returns the new `SemesterRecords.shown`. A part whose points are not yet final keeps its entry from `before`."""
     found: dict[str, dict[str, Shown]] = {}
     for key, score in points.scores.items():
         for part in score.parts:
@@ -67,15 +67,15 @@ def _change(old: Shown | None, new: Shown | None, *, is_refused: bool) -> str:
     return f"now no points instead of {old_points} ({why})"
 
 
-def days_that_stay(facts: Facts, before: Rules, now: Rules) -> list[str]:
+def days_that_stay(records: SemesterRecords, before: Rules, now: Rules) -> list[str]:
     """Returns a warning for each part whose due date has moved while some students' days late stay the same.
 
     The days cannot be recomputed if a list gave only a number of days, and no hand-in time. `before` and `now` are the
     course's old and new rules.
     """
-    titles, warnings = facts.roster.titles(), []
+    titles, warnings = records.roster.titles(), []
     for part in (part for part in before.due if now.due_at(part) != before.due_at(part)):
-        work = (works.get(part) for works in facts.work.values())
+        work = (works.get(part) for works in records.work.values())
         late = (entry for entry in work if isinstance(entry, Submission) and entry.days_late)
         if names := [plain(titles[entry.name]) for entry in late if entry.arrival.due_then != now.due_at(part)]:
             text = f"the due date of {part} has moved, but the late days of {some(names)}"

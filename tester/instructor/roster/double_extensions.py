@@ -9,22 +9,22 @@ from tester.course.grading.allowances import Allowance
 from tester.course.settings.course_rules import Rules
 from tester.course.submission.submission import Submission
 from tester.instructor.roster.exceptions_list import exceptions_beside
-from tester.instructor.roster.facts import Facts
+from tester.instructor.roster.semester_records import SemesterRecords
 from tester.instructor.spreadsheets.safe_text import plain
 
 
-def check_extended_once(facts: Facts, rules: Rules, course_file: Path | None) -> None:
+def check_extended_once(records: SemesterRecords, rules: Rules, course_file: Path | None) -> None:
     """Raises `UsageError` if the exceptions, the list of late work or the course system repeat an extension."""
     exceptions = exceptions_beside(course_file) or "exceptions.csv"
-    for key, works in facts.counted().items():
+    for key, works in records.counted().items():
         for part, work in works.items():
             if not isinstance(work, Submission):
                 continue
-            grant = facts.exceptions.get(key, {}).get(part, Allowance())
+            grant = records.exceptions.get(key, {}).get(part, Allowance())
             if places := _two_places(work, grant, rules, part, str(exceptions)):
                 raise UsageError(
-                    f"{plain(facts.roster.titles()[key])} has an extension for {part} both {places}, so it would count "
-                    f"twice; keep the whole extension in one place, and grade {part} again"
+                    f"{plain(records.roster.titles()[key])} has an extension for {part} both {places}, so it would "
+                    f"count twice; keep the whole extension in one place, and grade {part} again"
                 )
 
 

@@ -21,9 +21,9 @@ from tester.course.settings.course_rules import Rules
 from tester.course.settings.rounding import shown
 from tester.instructor.roster.downloads.late_list import EXTENSION, extension_in
 from tester.instructor.roster.downloads.students_in_list import TEAM, WHO, name_in
-from tester.instructor.roster.facts import Exceptions, Facts
 from tester.instructor.roster.matching import near
 from tester.instructor.roster.names_in_part import NamesInPart
+from tester.instructor.roster.semester_records import Exceptions, SemesterRecords
 from tester.instructor.spreadsheets.safe_text import plain
 from tester.instructor.spreadsheets.spreadsheet import SheetRow, Table, read_table
 from tester.parts import PARTS
@@ -35,8 +35,10 @@ _EFFECTS = (EXTENSION, "points", "adjustment")
 _COLUMNS = frozenset((*WHO, *TEAM, *_PART, *_EFFECTS, *_REASON))
 
 
-def apply_exceptions(facts: Facts, course_file: Path | None, rules: Rules, uploaded: Collection[str] = ()) -> list[str]:
-    """Replaces `facts.exceptions` with the content of the exceptions file beside `course_file`. Returns warnings.
+def apply_exceptions(
+    records: SemesterRecords, course_file: Path | None, rules: Rules, uploaded: Collection[str] = ()
+) -> list[str]:
+    """Replaces `records.exceptions` with the content of the exceptions file beside `course_file`. Returns warnings.
 
     If there is no such file, the stored exceptions stay. `uploaded` is as in `read_exceptions`.
     """
@@ -46,8 +48,8 @@ def apply_exceptions(facts: Facts, course_file: Path | None, rules: Rules, uploa
             "there is no exceptions.csv beside the --course file, so the exceptions that `tester grade` last used "
             "still apply"
         )
-        return [kept] if facts.exceptions else []
-    facts.exceptions, warnings = read_exceptions(path, rules, facts, uploaded)
+        return [kept] if records.exceptions else []
+    records.exceptions, warnings = read_exceptions(path, rules, records, uploaded)
     return warnings
 
 
@@ -66,7 +68,7 @@ def exceptions_beside(course: Path | None) -> Path | None:
 
 
 def read_exceptions(
-    path: Path, rules: Rules, facts: Facts, uploaded: Collection[str] = ()
+    path: Path, rules: Rules, records: SemesterRecords, uploaded: Collection[str] = ()
 ) -> tuple[Exceptions, list[str]]:
     """Returns the exceptions for the parts of `rules`, and warnings. Rows for other parts are skipped.
 
@@ -74,7 +76,7 @@ def read_exceptions(
         UsageError: the file cannot be read, a line is invalid, two lines contradict each other, or a line for one of
             the `uploaded` parts applies to nobody. Until the upload, its student may just not have submitted yet.
     """
-    exceptions, notes, unapplied = _read(path, _table(path), rules, facts)
+    exceptions, notes, unapplied = _read(path, _table(path), rules, records)
     for part, why in unapplied:
         if part in uploaded:
             raise UsageError(f"{why}; correct or remove that line")
@@ -97,12 +99,14 @@ def _table(path: Path) -> Table:
     return read_table(path, "the list", is_header, "name,part,extension,points,adjustment,reason")
 
 
-def _read(path: Path, table: Table, rules: Rules, facts: Facts) -> tuple[Exceptions, list[str], list[tuple[str, str]]]:
+def _read(
+    path: Path, table: Table, rules: Rules, records: SemesterRecords
+) -> tuple[Exceptions, list[str], list[tuple[str, str]]]:
     """Returns the exceptions, the warnings, and (part, warning) for each line that applies to nobody."""
     table.check_once(path, _COLUMNS)
     notes = table.ignored(path, _COLUMNS.__contains__)
-    names_in = functools.cache(lambda part: NamesInPart(facts, part))
-    counted, titles, teams_in = facts.counted(), facts.roster.titles(), functools.cache(facts.roster.teams_in)
+    names_in = functools.cache(lambda part: NamesInPart(records, part))
+    counted, titles, teams_in = records.counted(), records.roster.titles(), functools.cache(records.roster.teams_in)
     found: Exceptions = {}
     unapplied = []
     with_points = {
@@ -129,7 +133,11 @@ def _read(path: Path, table: Table, rules: Rules, facts: Facts) -> tuple[Excepti
             for key in meant:
                 if part not in counted.get(key, {}):
                     team, who = teams_in(part).get(key), plain(titles[key])
-                    if team is not None and part in facts.work.get(team.author, {}) and (key, part) not in with_points:
+                    if (
+                        team is not None
+                        and part in records.work.get(team.author, {})
+                        and (key, part) not in with_points
+                    ):
                         why = (
                             f"{row.where} has no effect: in {part}, {who} gets the points of the team "
                             f"{plain(team.name)}; to change the whole team's points, write the team's name in this "
@@ -143,7 +151,7 @@ def _read(path: Path, table: Table, rules: Rules, facts: Facts) -> tuple[Excepti
                             f"{row.where}: {who} has submitted nothing for {part}, and gets only the points that this "
                             "line gives"
                         )
-                allowed, stored = found.setdefault(key, {}), facts.exceptions.get(key, {}).get(part, Allowance())
+                allowed, stored = found.setdefault(key, {}), records.exceptions.get(key, {}).get(part, Allowance())
                 allowed[part] = _with_line(allowed.get(part, Allowance()), row, part, rules, stored)
     return found, notes, unapplied
 

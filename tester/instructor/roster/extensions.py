@@ -13,8 +13,8 @@ from tester.course.settings.days_late import time_after
 from tester.instructor.course_folder.course_defaults import saved_list
 from tester.instructor.roster.downloads.late_list import read_late_list
 from tester.instructor.roster.exceptions_list import exceptions_beside, extensions_in
-from tester.instructor.roster.facts import Facts
 from tester.instructor.roster.migrate import open_store
+from tester.instructor.roster.semester_records import SemesterRecords
 
 
 def extended_deadlines(course: Course, rules: Rules, part: str) -> Iterator[float]:
@@ -46,9 +46,9 @@ def _in_results(course: Course, part: str) -> Iterator[Allowance]:
     if results is None or not (results / FILE).exists():
         return
     with open_store(results) as store:
-        facts = Facts.load(store)
-    yield from (by_part[part] for by_part in facts.exceptions.values() if part in by_part)
-    for works in facts.work.values():
+        records = SemesterRecords.load(store)
+    yield from (by_part[part] for by_part in records.exceptions.values() if part in by_part)
+    for works in records.work.values():
         if part in works:
             yield from _of_arrival(works[part].arrival)
 

@@ -16,7 +16,7 @@ from tester.course.settings.course_rules import Rules
 from tester.course.settings.days_late import depends_on_zone
 from tester.course.submission.submission import Refusal, Submission
 from tester.instructor.roster.downloads.late_list import due_of
-from tester.instructor.roster.downloads.one_for_each_student import Taken
+from tester.instructor.roster.downloads.one_for_each_student import HandIn
 from tester.instructor.spreadsheets.safe_text import plain
 
 _MOODLE_TOLERANCE_S = 3660
@@ -43,29 +43,29 @@ def is_reopened(times: Times, key: str) -> bool:
     return key in times and times[key] is None
 
 
-def by_commit(rules: Rules, download: Mapping[str, Taken], warnings: list[str]) -> Times:
+def by_commit(rules: Rules, download: Mapping[str, HandIn], warnings: list[str]) -> Times:
     """Returns the time of the last commit to each submission's graded files, and appends warnings to `warnings`.
 
     Raises:
         UsageError: there is no due date, or lateness costs points and a submission's days late are unknown.
     """
     due = due_of(rules, "--late-by-commit")
-    is_anybody_late = any((taken.committed_at or 0) > due.timestamp() for taken in download.values())
+    is_anybody_late = any((hand_in.committed_at or 0) > due.timestamp() for hand_in in download.values())
     warnings += future_due_date(rules, is_anybody_late=is_anybody_late)
     near_a_change = []
-    for taken in download.values():
-        if taken.committed_at is None and isinstance(taken.result, Submission):
-            no_date = f"{plain(taken.original)} is not a git repository and has no commit date"
+    for hand_in in download.values():
+        if hand_in.committed_at is None and isinstance(hand_in.result, Submission):
+            no_date = f"{plain(hand_in.original)} is not a git repository and has no commit date"
             if rules.late.percent_per_day:
                 raise UsageError(f"{no_date}; grade it on its own, and give its lateness with --submitted")
             warnings.append(f"{no_date}, so it counts as on time")
-        if rules.timezone is None and depends_on_zone(due, taken.committed_at or 0):
-            near_a_change.append(plain(taken.original))
+        if rules.timezone is None and depends_on_zone(due, hand_in.committed_at or 0):
+            near_a_change.append(plain(hand_in.original))
     check_zone(rules, near_a_change)
-    return {key: HandInTime(Arrival(taken.committed_at)) for key, taken in download.items()}
+    return {key: HandInTime(Arrival(hand_in.committed_at)) for key, hand_in in download.items()}
 
 
-def by_system(rules: Rules, submissions: Sequence[Taken]) -> list[str]:
+def by_system(rules: Rules, submissions: Sequence[HandIn]) -> list[str]:
     """Checks `submissions`, whose days late are unknown, for a course system's late mark, such as Canvas's `_LATE_`.
 
     Returns a warning that names the marked submissions, or [] if there are none.
@@ -73,7 +73,7 @@ def by_system(rules: Rules, submissions: Sequence[Taken]) -> list[str]:
     Raises:
         UsageError: a submission is marked as late, and the course deducts points per day, so the days are needed.
     """
-    late = [plain(taken.original) for taken in submissions if any(owner.is_late for owner in taken.owners)]
+    late = [plain(hand_in.original) for hand_in in submissions if any(owner.is_late for owner in hand_in.owners)]
     if not late:
         return []
     if rules.late.percent_per_day:

@@ -20,9 +20,8 @@ from tester.course.submission.submission import Submission
 from tester.instructor.platforms import moodle
 from tester.instructor.roster.downloads.identity import owner_of, team_spelling
 from tester.instructor.roster.downloads.late_list import LateList, has_no_submission, remarks
-from tester.instructor.roster.downloads.one_for_each_student import Taken
+from tester.instructor.roster.downloads.one_for_each_student import HandIn
 from tester.instructor.roster.downloads.students_in_list import TEAM, identity_in, name_in, numbers_in
-from tester.instructor.roster.facts import Facts, Work
 from tester.instructor.roster.lateness import (
     ON_TIME,
     HandInTime,
@@ -34,6 +33,7 @@ from tester.instructor.roster.lateness import (
 )
 from tester.instructor.roster.matching import Matcher, near
 from tester.instructor.roster.roster import Team
+from tester.instructor.roster.semester_records import SemesterRecords, Work
 from tester.instructor.spreadsheets.safe_text import plain
 from tester.instructor.spreadsheets.spreadsheet import SheetRow
 
@@ -41,7 +41,7 @@ _MOST_HINTS = 10
 """At most this many unknown names get a "did you mean" hint, since each hint searches the whole class."""
 
 
-def by_file(path: Path, late_list: LateList, rules: Rules, matcher: Matcher, download: Mapping[str, Taken]) -> Times:
+def by_file(path: Path, late_list: LateList, rules: Rules, matcher: Matcher, download: Mapping[str, HandIn]) -> Times:
     """Returns the hand-in time of each submission in `download`, according to `late_list`.
 
     The list may also name students who are in the roster but not in `download`. `path` is the list's file, for
@@ -50,10 +50,10 @@ def by_file(path: Path, late_list: LateList, rules: Rules, matcher: Matcher, dow
     Raises:
         UsageError: rows contradict each other, or a student who is late cannot be found.
     """
-    facts, part = matcher.facts, rules.parts[0]
-    team_of = facts.roster.teams_in(part)
+    records, part = matcher.records, rules.parts[0]
+    team_of = records.roster.teams_in(part)
     students = matcher.record([identity_in(row) for row, *_ in late_list.lines], enrols=False, among=download)
-    authors = _Authors(facts, part, team_of, download)
+    authors = _Authors(records, part, team_of, download)
     listed = _ListedTimes(path, late_list, rules, matcher, download)
     for (row, arrival, days), student in zip(late_list.lines, students, strict=True):
         student_key = student.key if student else ""
@@ -95,18 +95,20 @@ class _Authors:
         team_of: the team of each student in `part`, by roster key.
     """
 
-    def __init__(self, facts: Facts, part: str, team_of: Mapping[str, Team], download: Mapping[str, Taken]) -> None:
+    def __init__(
+        self, records: SemesterRecords, part: str, team_of: Mapping[str, Team], download: Mapping[str, HandIn]
+    ) -> None:
         self._team_of = team_of
         self._download = download
         self._by_canvas_id: dict[str, str] = {}
         self._downloaded = _NamesOfWork()
-        for key, taken in download.items():
-            self._downloaded.add_work(taken.result, key)
-            self._by_canvas_id |= {owner.number: key for owner in taken.owners if owner.system == "Canvas"}
+        for key, hand_in in download.items():
+            self._downloaded.add_work(hand_in.result, key)
+            self._by_canvas_id |= {owner.number: key for owner in hand_in.owners if owner.system == "Canvas"}
         self._stored = _NamesOfWork()
-        for team in facts.roster.teams.get(part, ()):
+        for team in records.roster.teams.get(part, ()):
             self._stored.add_name(team.name, team.author, is_canvas=False)
-        for key, works in facts.work.items():
+        for key, works in records.work.items():
             for work in works.values():
                 self._stored.add_work(work, key)
 
@@ -140,15 +142,15 @@ class _ListedTimes:
     """Collects the hand-in times from the rows of one list, and everything about those rows that deserves a warning."""
 
     def __init__(
-        self, path: Path, late_list: LateList, rules: Rules, matcher: Matcher, download: Mapping[str, Taken]
+        self, path: Path, late_list: LateList, rules: Rules, matcher: Matcher, download: Mapping[str, HandIn]
     ) -> None:
         self._path = path
         self._list = late_list
         self._course = rules
         self._download = download
-        self._facts = matcher.facts
+        self._records = matcher.records
         self._notes = matcher.notes
-        self._titles = {key: taken.original for key, taken in download.items()} | matcher.facts.roster.titles()
+        self._titles = {key: hand_in.original for key, hand_in in download.items()} | matcher.records.roster.titles()
         self.times: Times = {}
         self._days: dict[str, float] = {}
         """The fewest days late that any row gives each author in the download."""
@@ -191,7 +193,7 @@ class _ListedTimes:
         stored = self._stored(author)
         if isinstance(stored, Submission) and self._days_late(HandInTime(stored.arrival, stored.days_late)) != days:
             self._not_regraded.append(name_in(row))
-        elif author not in self._facts.work and days:
+        elif author not in self._records.work and days:
             self._late_without_work.append(row)
         elif not author and not self._list.is_whole_class:  # an export also lists students who are not being graded
             self._unknown.append(row)
@@ -217,7 +219,7 @@ class _ListedTimes:
         return time.arrival.days_late(time.days_late, course.due_at(course.parts[0]), course.timezone)
 
     def _stored(self, author: str) -> Work | None:
-        return self._facts.work.get(author, {}).get(self._course.parts[0])
+        return self._records.work.get(author, {}).get(self._course.parts[0])
 
     # -------------------------------------------------------------- after the last row
 
@@ -230,7 +232,7 @@ class _ListedTimes:
         if not candidates:
             if self._list.is_whole_class:
                 return  # every submission has its time, so these rows are about students who are not being graded
-            candidates = [taken.original for taken in self._download.values()]
+            candidates = [hand_in.original for hand_in in self._download.values()]
         names = [name + near(name, candidates) for name in map(name_in, rows[:_MOST_HINTS])]
         names += map(name_in, rows[_MOST_HINTS:])
         raise UsageError(
@@ -318,14 +320,14 @@ class _ListedTimes:
         yield from by_system(self._course, [self._download[key] for key in self._untimed()])
 
 
-def _is_newer(taken: Taken, row: SheetRow, arrival: Arrival, before: Work | None) -> bool:
-    """Whether the student seems to have handed in `taken` after the course system's list was exported.
+def _is_newer(hand_in: HandIn, row: SheetRow, arrival: Arrival, before: Work | None) -> bool:
+    """Whether the student seems to have handed in `hand_in` after the course system's list was exported.
 
     There are two signs of that. Either the student's `row` shows no submission, or the row's time is that of the stored
-    submission `before`, whose files differ from those of `taken`.
+    submission `before`, whose files differ from those of `hand_in`.
     """
-    if not isinstance(taken.result, Submission):
+    if not isinstance(hand_in.result, Submission):
         return False
     if arrival.at is None:
         return has_no_submission(row)
-    return isinstance(before, Submission) and before.arrival.at == arrival.at and before.digest != taken.result.digest
+    return isinstance(before, Submission) and before.arrival.at == arrival.at and before.digest != hand_in.result.digest

@@ -32,21 +32,21 @@ from tester.instructor.roster.downloads.identity import (
     spellings,
     team_spelling,
 )
-from tester.instructor.roster.facts import Facts
 from tester.instructor.roster.roster import Student
+from tester.instructor.roster.semester_records import SemesterRecords
 from tester.instructor.spreadsheets.safe_text import plain
 
 
 class Matcher:
-    """Matches file names and rows of lists with the students in `facts.roster`. Warnings are collected in `notes`.
+    """Matches file names and rows of lists with the students in `records.roster`. Warnings are collected in `notes`.
 
     Args:
         parts: the parts that the files and lists are about. Teams and Moodle's numbers differ from part to part.
         names: maps a file name, a name or an id to the student's name, as the `--names` file does.
     """
 
-    def __init__(self, facts: Facts, parts: Sequence[str], names: Mapping[str, str] | None = None) -> None:
-        self.facts = facts
+    def __init__(self, records: SemesterRecords, parts: Sequence[str], names: Mapping[str, str] | None = None) -> None:
+        self.records = records
         self.parts = parts
         self.names = names or {}
         self.notes: list[str] = []
@@ -54,7 +54,7 @@ class Matcher:
 
     def refresh(self) -> None:
         """Rebuilds the indexes. Call it after other code has changed the roster."""
-        roster = self.facts.roster
+        roster = self.records.roster
         self._members = {key for part in self.parts for key in roster.teams_in(part)}
         self._titles = roster.titles()
         handles = roster.handles()
@@ -88,7 +88,7 @@ class Matcher:
                 # A new student who occurs twice gets one entry, but namesakes with different ids get one each.
                 person = identity.marks or identity.name
                 if person not in enrolled:
-                    enrolled[person] = self.facts.roster.enrol(identity.name)
+                    enrolled[person] = self.records.roster.enrol(identity.name)
                 found[at] = enrolled[person]
             student = found[at]
             if student is None:
@@ -132,7 +132,7 @@ class Matcher:
 
         If the name fits several students, the students in `holders` are preferred.
         """
-        if name in self._by_title and self._by_title[name].key in self.facts.roster.students:
+        if name in self._by_title and self._by_title[name].key in self.records.roster.students:
             return self._by_title[name]
         identity = Identity(name, "--names", (name,))
         found = self._closest(identity, lambda student: not student.is_named)
@@ -188,14 +188,14 @@ class Matcher:
         for holder in holders:
             # An entry with the same id is the same person, unless the file uses that entry's name for a student.
             if holder is not student and holder.name not in self.names.values():
-                self.facts.merge(holder, student)
+                self.records.merge(holder, student)
         return self.rename(student, name)
 
     def _entry_for(self, name: str, holders: Sequence[Student]) -> Student:
         """Returns the roster entry that is called `name`, or else the first of `holders`, or else a new entry."""
         if student := self.called(name, holders):
             return student
-        return holders[0] if holders else self.facts.roster.enrol(name)
+        return holders[0] if holders else self.records.roster.enrol(name)
 
     # -------------------------------------------------------------- matching by id
 
@@ -234,7 +234,7 @@ class Matcher:
             return holders  # `_merge_known_by_two_ids` handles this case, and keeps the entry that has work
         if known_parts & self._parts_with_work(hidden):
             return holders  # one student cannot have two submissions for a part
-        self.facts.merge(hidden, known)
+        self.records.merge(hidden, known)
         return [known]
 
     def _merge_known_by_two_ids(self, holders: list[Student]) -> list[Student]:
@@ -244,13 +244,13 @@ class Matcher:
         """
         if len(holders) <= 1:
             return holders
-        if sum(holder.key in self.facts.work for holder in holders) > 1:
+        if sum(holder.key in self.records.work for holder in holders) > 1:
             return holders  # they may be different students, whose work must not be mixed
-        kept, *others = sorted(holders, key=lambda holder: holder.key not in self.facts.work)
+        kept, *others = sorted(holders, key=lambda holder: holder.key not in self.records.work)
         if any(_conflict(self._marks_of(kept), self._marks_of(other)) for other in others):
             return holders
         for other in others:
-            self.facts.merge(other, kept)
+            self.records.merge(other, kept)
         return [kept]
 
     def _narrow_shared_id(self, holders: list[Student]) -> list[Student]:
@@ -266,7 +266,7 @@ class Matcher:
         return [holder for holder in holders if self._parts_with_work(holder) & {*self.parts}] or holders
 
     def _parts_with_work(self, student: Student) -> set[str]:
-        return {*self.facts.work.get(student.key, {})}
+        return {*self.records.work.get(student.key, {})}
 
     def _holders(self, identity: Identity) -> list[Student]:
         """Returns the students who share an id, or Moodle's participant number, with `identity`."""
@@ -279,7 +279,7 @@ class Matcher:
 
     def _is_in_roster(self, student: Student) -> bool:
         """Whether `student` still exists. Until `refresh` is called, the indexes also contain merged entries."""
-        return student.key in self.facts.roster.students
+        return student.key in self.records.roster.students
 
     def _marks_of(self, student: Student) -> list[Id]:
         numbers = (number for part in self.parts for number in student.participants.get(part, ()))
@@ -350,7 +350,7 @@ class Matcher:
             taken: maps each student who has been matched in this list to the matching row.
         """
         is_row_with_ids = not identity.is_file and bool(identity.ids)
-        if student.key in self.facts.work or student.is_named or not is_row_with_ids:
+        if student.key in self.records.work or student.is_named or not is_row_with_ids:
             return
         by_ids = replace(identity, names=(), files=(), hints=())
         others = set[Student]().union(*(self._fitting(by_ids, step) for step in STEPS)) - taken.keys()
@@ -361,7 +361,7 @@ class Matcher:
             return
         student.name = other.name  # folders and seeds are based on this name
         student.is_named = other.is_named
-        self.facts.merge(other, student)
+        self.records.merge(other, student)
 
     def _join_names(self, taken: Mapping[Student, Identity]) -> dict[Student, Student]:
         """Merges pairs of roster entries that are really one student: one entry has only an id, the other only a name.
@@ -380,7 +380,7 @@ class Matcher:
             if first is not student:
                 raise self._both_match(row, taken[first], named)
         for named, nameless in nameless_of.items():
-            self.facts.merge(nameless, named)
+            self.records.merge(nameless, named)
         return {nameless: named for named, nameless in nameless_of.items()}
 
     # -------------------------------------------------------------- learning from a match
@@ -417,7 +417,7 @@ class Matcher:
 
         `is_sure` says whether an id or the `--names` file has matched `file` with `student`, and not only a name.
         """
-        was_graded = student.key in self.facts.work or student.key in self.facts.shown
+        was_graded = student.key in self.records.work or student.key in self.records.shown
         if not was_graded:  # no folder or seed is based on the current name yet
             student.name = readable(file.name)
             return
@@ -459,7 +459,7 @@ class Matcher:
         """Raises `UsageError` if `student` has several files, and only the name in `row` connects them."""
         if student.ids or student.is_named or row.name not in student.names:
             return
-        files = {work.handed_in for work in self.facts.work.get(student.key, {}).values() if work.handed_in}
+        files = {work.handed_in for work in self.records.work.get(student.key, {}).values() if work.handed_in}
         if len(files) <= 1:
             return
         clash = f"two students are called {row.name}, so {' and '.join(sorted(files))} may have different authors"

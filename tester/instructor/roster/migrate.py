@@ -26,10 +26,10 @@ from tester.course.submission.submission import Submission
 from tester.instructor.platforms.owner import Owner
 from tester.instructor.roster.changes import changes
 from tester.instructor.roster.downloads.identity import identity_of, owner_of
-from tester.instructor.roster.downloads.one_for_each_student import Taken
-from tester.instructor.roster.facts import SECOND, Facts, stored_course
+from tester.instructor.roster.downloads.one_for_each_student import HandIn
 from tester.instructor.roster.points import derive
 from tester.instructor.roster.roster import Student, Team
+from tester.instructor.roster.semester_records import SECOND, SemesterRecords, stored_course
 from tester.instructor.spreadsheets.safe_text import plain
 
 _ADDED_COLUMNS = (
@@ -64,16 +64,16 @@ def open_grading(folder: Path) -> Store:
     )
 
 
-def recall_shown(facts: Facts, store: Store) -> list[str]:
-    """Computes `facts.shown` if the database is in format 2, which did not store it.
+def recall_shown(records: SemesterRecords, store: Store) -> list[str]:
+    """Computes `records.shown` if the database is in format 2, which did not store it.
 
     Returns a warning for each student whose total now differs from the total that the older release wrote to
     class.json.
     """
-    if facts.shown or not facts.work:
+    if records.shown or not records.work:
         return []
-    points, warnings = derive(facts, stored_course(store), store.outcomes), []
-    changes(facts, points, ())
+    points, warnings = derive(records, stored_course(store), store.outcomes), []
+    changes(records, points, ())
     with contextlib.suppress(OSError, ValueError, LookupError, TypeError, ArithmeticError):  # it may be gone, or edited
         written = json.loads((store.path.parent / "class.json").read_bytes())["submissions"]
         for score in points.scores.values():
@@ -103,26 +103,26 @@ def _add_columns(store: Store, database: sqlite3.Connection) -> None:
 
 
 def _add_roster(store: Store) -> None:
-    facts = Facts.load(store)
-    if facts.work:
-        _build_roster(facts, json.loads(store.fact("ids", "{}")), stored_course(store))
-        facts.save(store)
+    records = SemesterRecords.load(store)
+    if records.work:
+        _build_roster(records, json.loads(store.fact("ids", "{}")), stored_course(store))
+        records.save(store)
 
 
-def _build_roster(facts: Facts, ids: dict[str, list[str]], rules: Rules) -> None:
+def _build_roster(records: SemesterRecords, ids: dict[str, list[str]], rules: Rules) -> None:
     """Makes a student of each key under which work is stored, so that nobody's points change."""
-    holders = Counter((part, work.handed_in) for works in facts.work.values() for part, work in works.items())
+    holders = Counter((part, work.handed_in) for works in records.work.values() for part, work in works.items())
     teams: dict[tuple[str, str], Team] = {}
-    facts.dates = {part: [due.timestamp()] for part, due in rules.due.items()}
-    for key in [key for key in facts.work if SECOND not in key]:
-        for part, work in facts.work[key].items():
+    records.dates = {part: [due.timestamp()] for part, due in rules.due.items()}
+    for key in [key for key in records.work if SECOND not in key]:
+        for part, work in records.work[key].items():
             name, file = work.original or key, work.handed_in
-            student = facts.roster.students.setdefault(key, Student(key, name, [name], old_title=name))
+            student = records.roster.students.setdefault(key, Student(key, name, [name], old_title=name))
             if not file and owner_of(name).system:  # the name still has a course system's numbers
                 name, file = owner_of(name).student, name
-                facts.work[key][part] = work = replace(work, original=name, handed_in=file)
+                records.work[key][part] = work = replace(work, original=name, handed_in=file)
             if isinstance(work, Submission):
-                facts.work[key][part] = replace(work, arrival=Arrival(due_then=rules.due_at(part)))
+                records.work[key][part] = replace(work, arrival=Arrival(due_then=rules.due_at(part)))
             owner = owner_of(file)
             if file and holders[part, file] > 1 and owner.system != "Gradescope":  # a copy for each member
                 teams.setdefault((part, file), Team(owner.student, is_shared=True)).members.append(key)
@@ -130,6 +130,6 @@ def _build_roster(facts: Facts, ids: dict[str, list[str]], rules: Rules) -> None
             is_renamed = owner.system in ("Moodle", "Canvas") and owner.student != name
             student.is_named |= is_renamed
             owner = Owner(name, owner.system, owner.number, also=tuple(ids.get(key, ())))
-            student.learn(identity_of(Taken(work, handed_in=file, owners=(owner,))), [part])
+            student.learn(identity_of(HandIn(work, handed_in=file, owners=(owner,))), [part])
     for (part, _), team in teams.items():
-        facts.roster.teams.setdefault(part, []).append(team)
+        records.roster.teams.setdefault(part, []).append(team)

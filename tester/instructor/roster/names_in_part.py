@@ -8,31 +8,31 @@ from collections import defaultdict
 from tester.course.submission.submission_names import alike
 from tester.instructor.roster.downloads.identity import Identity, owner_of, team_spelling
 from tester.instructor.roster.downloads.students_in_list import identity_in, name_in
-from tester.instructor.roster.facts import Facts
 from tester.instructor.roster.matching import Matcher
 from tester.instructor.roster.old_teams import names_of_copies
 from tester.instructor.roster.roster import Roster, Team
+from tester.instructor.roster.semester_records import SemesterRecords
 from tester.instructor.spreadsheets.spreadsheet import SheetRow
 
 
 class NamesInPart:
     """An index of all names by which a row may refer to a student or a team in one part."""
 
-    def __init__(self, facts: Facts, part: str) -> None:
-        self._matcher = Matcher(facts, [part])
+    def __init__(self, records: SemesterRecords, part: str) -> None:
+        self._matcher = Matcher(records, [part])
         self._keys: dict[tuple[str, str], list[str]] = defaultdict(list)
         """Maps (kind of name, text) to roster keys."""
         self._files = {
-            key: works[part].handed_in for key, works in facts.work.items() if part in works and works[part].handed_in
+            key: works[part].handed_in for key, works in records.work.items() if part in works and works[part].handed_in
         }
-        for team in facts.roster.teams.get(part, ()):
-            self._add_team(team, facts.roster)
+        for team in records.roster.teams.get(part, ()):
+            self._add_team(team, records.roster)
         for key, file in self._files.items():
             self._add_file(key, file)
-        for key, authors in names_of_copies(facts, part).items():
+        for key, authors in names_of_copies(records, part).items():
             for author in authors:
                 self._keys["copy", team_spelling(author, is_canvas=True)].append(key)
-        self._add_rows_of_teams(facts)
+        self._add_rows_of_teams(records)
 
     def _add_team(self, team: Team, roster: Roster) -> None:
         file = next((self._files[key] for key in (team.author, *team.members) if key in self._files), "")
@@ -55,10 +55,10 @@ class NamesInPart:
                 self._keys["before a dash", owner[: dash.start()]].append(key)
                 self._keys["after a dash", owner[dash.end() :]].append(key)
 
-    def _add_rows_of_teams(self, facts: Facts) -> None:
+    def _add_rows_of_teams(self, records: SemesterRecords) -> None:
         """Adds the teams that have a row of their own in the results, even if they have no work in this part."""
-        for key, student in facts.roster.students.items():
-            if student.is_team and key in facts.shown:
+        for key, student in records.roster.students.items():
+            if student.is_team and key in records.shown:
                 self._keys["row", alike(student.name)].append(key)
 
     def meant_by(self, row: SheetRow) -> list[str]:

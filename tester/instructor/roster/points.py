@@ -13,7 +13,7 @@ from tester.course.grading.jobs_and_outcomes import Outcome
 from tester.course.grading.scores import PartScore, SubmissionScore, score, score_submission
 from tester.course.settings.course_rules import Rules
 from tester.course.submission.submission import Refusal, Submission
-from tester.instructor.roster.facts import Facts, Work
+from tester.instructor.roster.semester_records import SemesterRecords, Work
 
 Outcomes = Callable[[str], Sequence[Outcome]]
 """A function that takes a submission's digest, and returns the outcomes of that submission's runs."""
@@ -48,32 +48,32 @@ class Points:
 
 
 @collection_paused()
-def derive(facts: Facts, rules: Rules, outcomes: Outcomes) -> Points:
+def derive(records: SemesterRecords, rules: Rules, outcomes: Outcomes) -> Points:
     """Computes every student's points. It has no side effects, and takes time linear in the number of students."""
-    counted = facts.counted()
-    titles = facts.roster.titles()
-    found = Points(elsewhere=_elsewhere(facts, counted, titles))
-    for key, folder in _folders(facts, counted.keys()).items():
+    counted = records.counted()
+    titles = records.roster.titles()
+    found = Points(elsewhere=_elsewhere(records, counted, titles))
+    for key, folder in _folders(records, counted.keys()).items():
         works = counted.get(key, {})
-        student = facts.roster.students.get(key)  # None for the key of an extra submission
+        student = records.roster.students.get(key)  # None for the key of an extra submission
         title = titles.get(key) or next(iter(works.values())).original
-        row = _Row(rules, folder, title, works, facts.exceptions.get(key, {}), found.elsewhere.get(key, {}))
+        row = _Row(rules, folder, title, works, records.exceptions.get(key, {}), found.elsewhere.get(key, {}))
         if row.refused:
             found.refused[key] = row.refused
         if row.has_points:
             found.scores[key] = replace(
                 row.score(outcomes),
-                scales=tuple(scale for scale in facts.scales if row.refused.keys().isdisjoint(scale.parts)),
+                scales=tuple(scale for scale in records.scales if row.refused.keys().isdisjoint(scale.parts)),
                 is_trial=student is not None and student.is_trial,
             )
     return found
 
 
-def _folders(facts: Facts, with_work: Set[str]) -> dict[str, str]:
+def _folders(records: SemesterRecords, with_work: Set[str]) -> dict[str, str]:
     """Maps the key of everybody who has work, or points by hand, to their results folder. It is sorted by folder."""
-    students = facts.roster.students
-    handles = facts.roster.handles()
-    by_hand = {key for key, own in facts.exceptions.items() if any(grant.is_by_hand for grant in own.values())}
+    students = records.roster.students
+    handles = records.roster.handles()
+    by_hand = {key for key, own in records.exceptions.items() if any(grant.is_by_hand for grant in own.values())}
     folders = {}
     for key in with_work | (by_hand & students.keys()):
         # An extra submission has no roster entry, so its folder is named after its key.
@@ -87,7 +87,8 @@ class _Row:
     Args:
         folder: the name of the row's results folder.
         title: the name that the results show.
-        works, exceptions, elsewhere: the row's entries in `Facts.counted()`, `Facts.exceptions` and `Points.elsewhere`.
+        works, exceptions: the row's entries in `counted()` and in `exceptions` of the `SemesterRecords`.
+        elsewhere: the row's entry in `Points.elsewhere`.
     """
 
     def __init__(
@@ -177,43 +178,45 @@ class _Row:
         return {result.part: replace(result, submission=submissions[result.part]) for result in results}
 
 
-def without_work(facts: Facts, parts: Collection[str]) -> list[str]:
+def students_without_work(records: SemesterRecords, parts: Collection[str]) -> list[str]:
     """Returns the roster keys of the students who have handed in nothing for any of `parts`, alone or in a team.
 
     Students with points set by hand are left out.
     """
-    done = {key for key, works in facts.work.items() if not works.keys().isdisjoint(parts)}
-    done |= _members_of(facts, parts, authors=done)
-    done |= _with_points_by_hand(facts, parts)
-    return [key for key, who in facts.roster.students.items() if key not in done and not (who.is_team or who.is_trial)]
+    done = {key for key, works in records.work.items() if not works.keys().isdisjoint(parts)}
+    done |= _members_of(records, parts, authors=done)
+    done |= _with_points_by_hand(records, parts)
+    return [
+        key for key, who in records.roster.students.items() if key not in done and not (who.is_team or who.is_trial)
+    ]
 
 
-def _members_of(facts: Facts, parts: Collection[str], *, authors: Collection[str]) -> set[str]:
+def _members_of(records: SemesterRecords, parts: Collection[str], *, authors: Collection[str]) -> set[str]:
     """Returns the members of the teams in `parts` whose work is stored under one of the keys in `authors`."""
-    return {key for part in parts for key, team in facts.roster.teams_in(part).items() if team.author in authors}
+    return {key for part in parts for key, team in records.roster.teams_in(part).items() if team.author in authors}
 
 
-def _with_points_by_hand(facts: Facts, parts: Collection[str]) -> set[str]:
-    return {key for key, own in facts.exceptions.items() for part in parts if part in own and own[part].is_by_hand}
+def _with_points_by_hand(records: SemesterRecords, parts: Collection[str]) -> set[str]:
+    return {key for key, own in records.exceptions.items() for part in parts if part in own and own[part].is_by_hand}
 
 
-def missing_students(facts: Facts, parts: Sequence[str]) -> dict[str, list[str]]:
+def missing_students(records: SemesterRecords, parts: Sequence[str]) -> dict[str, list[str]]:
     """Maps each student's name to the `parts` for which the student has no work. The names are sorted."""
-    titles = facts.roster.titles()
+    titles = records.roster.titles()
     found: dict[str, list[str]] = {}
     for part in parts:
-        for key in without_work(facts, [part]):
+        for key in students_without_work(records, [part]):
             found.setdefault(titles[key], []).append(part)
     return dict(sorted(found.items()))
 
 
 def _elsewhere(
-    facts: Facts, counted: Mapping[str, Mapping[str, Work]], titles: Mapping[str, str]
+    records: SemesterRecords, counted: Mapping[str, Mapping[str, Work]], titles: Mapping[str, str]
 ) -> dict[str, dict[str, str]]:
     """Returns `Points.elsewhere`. `counted` and `titles` are the results of the methods with these names."""
     found: dict[str, dict[str, str]] = {}
     teams_with_row = []
-    for part, teams in facts.roster.teams.items():
+    for part, teams in records.roster.teams.items():
         for team in teams:
             if part not in counted.get(team.author, ()):
                 continue  # the team has no work, or its work counts as each member's own

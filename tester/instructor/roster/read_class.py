@@ -29,7 +29,7 @@ from tester.instructor.roster.class_input import ClassInput
 from tester.instructor.roster.double_extensions import check_extended_once
 from tester.instructor.roster.downloads.identity import Identity, Spelling, identity_of, owner_of, spellings
 from tester.instructor.roster.downloads.late_list import LateList, due_of, read_late_list
-from tester.instructor.roster.downloads.one_for_each_student import Taken
+from tester.instructor.roster.downloads.one_for_each_student import HandIn
 from tester.instructor.roster.downloads.read_download import doubtful, passed_over, take_all
 from tester.instructor.roster.downloads.students_in_list import (
     WHO,
@@ -41,7 +41,6 @@ from tester.instructor.roster.downloads.students_in_list import (
     students_of,
 )
 from tester.instructor.roster.exceptions_list import apply_exceptions
-from tester.instructor.roster.facts import Facts
 from tester.instructor.roster.listed_lateness import by_file
 from tester.instructor.roster.matching import Matcher
 from tester.instructor.roster.points import Outcomes
@@ -49,6 +48,7 @@ from tester.instructor.roster.record_work import keep_over_drafts, record_work
 from tester.instructor.roster.renaming import apply_names
 from tester.instructor.roster.repairs import Repairs
 from tester.instructor.roster.roster import Team
+from tester.instructor.roster.semester_records import SemesterRecords
 from tester.instructor.roster.teams import claim_work, default_group, read_teams, set_teams
 from tester.instructor.spreadsheets.safe_text import plain
 from tester.instructor.spreadsheets.spreadsheet import SheetRow, read_table
@@ -57,9 +57,9 @@ _MOST_NAMES = 8
 
 
 def read_class(
-    err: Console, facts: Facts, request: ClassInput, rules: Rules, term: Rules, outcomes: Outcomes
-) -> dict[str, Taken]:
-    """Adds the command's submissions and lists to `facts`, and prints warnings to `err`.
+    err: Console, records: SemesterRecords, request: ClassInput, rules: Rules, term: Rules, outcomes: Outcomes
+) -> dict[str, HandIn]:
+    """Adds the command's submissions and lists to `records`, and prints warnings to `err`.
 
     Returns the submissions by their author's roster key.
 
@@ -70,58 +70,60 @@ def read_class(
     Raises:
         UsageError: a submission does not exist, or a list is invalid, ambiguous or in conflict with the roster.
     """
-    taken = _take_submissions(facts, request, rules, term, outcomes)
+    hand_in = _take_submissions(records, request, rules, term, outcomes)
     python = request.course.python_for(request.course.instructor.place("lab"))
-    taken = [_refused_if_too_new(item, rules.parts, python) for item in taken]
+    hand_in = [_refused_if_too_new(item, rules.parts, python) for item in hand_in]
     if ignored := passed_over(request.submissions):
         warn(
             err,
             f"ignored: {', '.join(ignored)}; only folders, archives and repositories count as submissions, except for "
             "hidden ones and the results folder of `tester grade`",
         )
-    download, warnings = record_download(facts, taken, request, rules, outcomes)
-    warnings += apply_exceptions(facts, request.course.path, term)
-    check_extended_once(facts, term, request.course.path)
-    titles = facts.roster.titles()
+    download, warnings = record_download(records, hand_in, request, rules, outcomes)
+    warnings += apply_exceptions(records, request.course.path, term)
+    check_extended_once(records, term, request.course.path)
+    titles = records.roster.titles()
     results = {key: item.result for key, item in download.items() if isinstance(item.result, Submission)}
     notes = [f"{plain(titles[key])}: {note}" for key, work in results.items() for note in work.notes]
-    warn(err, *doubtful(taken), *dict.fromkeys(warnings), *notes)
+    warn(err, *doubtful(hand_in), *dict.fromkeys(warnings), *notes)
     return download
 
 
-def _refused_if_too_new(taken: Taken, parts: Sequence[str], python: str) -> Taken:
+def _refused_if_too_new(hand_in: HandIn, parts: Sequence[str], python: str) -> HandIn:
     """Refuses work that needs a newer version than `python`. It may have passed at home, so it gets no final 0."""
-    work = taken.result
+    work = hand_in.result
     if isinstance(work, Refusal):
-        return taken
+        return hand_in
     reason = why_too_new(work, parts, python)
     if not reason:
-        return taken
+        return hand_in
     content = digest_of(own_files(work.files))  # by this hash, a repair stays in the place of the same upload
-    return replace(taken, result=Refusal(work.name, reason, work.original, handed_in=work.handed_in, content=content))
+    return replace(hand_in, result=Refusal(work.name, reason, work.original, handed_in=work.handed_in, content=content))
 
 
-def _take_submissions(facts: Facts, request: ClassInput, rules: Rules, term: Rules, outcomes: Outcomes) -> list[Taken]:
+def _take_submissions(
+    records: SemesterRecords, request: ClassInput, rules: Rules, term: Rules, outcomes: Outcomes
+) -> list[HandIn]:
     """Reads the submissions. With `--at-deadline`, a repository is read as it was at its author's deadline."""
     grace = rules.late.grace_hours * 3600
     due = due_of(rules, "--at-deadline").timestamp() if request.at_deadline else None
-    taken = take_all(request.submissions, parts=rules.parts, until=lambda name: due and due + grace)
+    hand_in = take_all(request.submissions, parts=rules.parts, until=lambda name: due and due + grace)
     if due is None:
-        return taken
+        return hand_in
     # An extension moves the deadline, but whose repository has one is known only after the download has been matched.
-    trial = copy.deepcopy(facts)
-    download, _ = record_download(trial, taken, request, rules, outcomes)
+    trial = copy.deepcopy(records)
+    download, _ = record_download(trial, hand_in, request, rules, outcomes)
     apply_exceptions(trial, request.course.path, term)
     later = _later_deadlines(due, rules, trial, download)
     if not later:
-        return taken
+        return hand_in
     return take_all(request.submissions, parts=rules.parts, until=lambda name: later.get(name, due) + grace)
 
 
 def record_download(
-    facts: Facts, taken: Sequence[Taken], request: ClassInput, rules: Rules, outcomes: Outcomes
-) -> tuple[dict[str, Taken], list[str]]:
-    """Records the author and the hand-in time of each submission in `facts`.
+    records: SemesterRecords, hand_in: Sequence[HandIn], request: ClassInput, rules: Rules, outcomes: Outcomes
+) -> tuple[dict[str, HandIn], list[str]]:
+    """Records the author and the hand-in time of each submission in `records`.
 
     Returns the submissions by their author's roster key, and a list of warnings.
     """
@@ -133,37 +135,37 @@ def record_download(
     # Who is in the class, and who has handed in what?
     warnings: list[str] = []
     names_file = NamesFile() if request.names_file is None else read_names(request.names_file, warnings.append)
-    matcher = Matcher(facts, rules.parts, names_file.names)
+    matcher = Matcher(records, rules.parts, names_file.names)
     matcher.notes = warnings  # one list, so that the warnings stay in the order in which they arise
     apply_names(matcher)
     matcher.record(names_file.roster, enrols=True)
     late_list = None if request.submitted is None else read_late_list(request.submitted, rules)
     staff = [*names_file.staff, *_record_lists(matcher, request, _exported_rows(late_list))]
-    graded_before = {*facts.counted()}
-    download = by_author(matcher, _without_staff(matcher, taken, [*map(identity_in, staff)]))
+    graded_before = {*records.counted()}
+    download = by_author(matcher, _without_staff(matcher, hand_in, [*map(identity_in, staff)]))
     matcher.add_ids(names_file.ids)
 
     # Which work counts, and when was it handed in?
-    repairs = Repairs(facts, rules.parts, earns_nothing, is_single=len(request.submissions) == 1)
+    repairs = Repairs(records, rules.parts, earns_nothing, is_single=len(request.submissions) == 1)
     warnings += repairs.keep(download)
     if request.submitted is not None and late_list is not None:
         times = by_file(request.submitted, late_list, rules, matcher, download)
-        warnings += keep_over_drafts(facts, rules.parts, download, times)
+        warnings += keep_over_drafts(records, rules.parts, download, times)
     elif request.late_by_commit or request.at_deadline:
         times = lateness.by_commit(rules, download, warnings)
     else:
         times = dict.fromkeys(download, lateness.ON_TIME)
-        warnings += lateness.by_system(rules, taken)
-    warnings += record_work(facts, download, times, request, rules, repairs)
+        warnings += lateness.by_system(rules, hand_in)
+    warnings += record_work(records, download, times, request, rules, repairs)
     if not request.is_timed and not request.dry_run:  # a dry run may come before the list exists
         _check_no_list_needed(request, rules, download, repairs)
 
     # Does the result suggest a mistake in the input?
-    warnings += lateness.counted_from_earlier(rules, [facts.work[key][rules.parts[0]] for key in download])
+    warnings += lateness.counted_from_earlier(rules, [records.work[key][rules.parts[0]] for key in download])
     if request.teams is not None:
-        _check_teams_have_work(request.teams, facts, rules.parts)
-    warnings += _about_unused_names(request.names_file, names_file, facts, rules.parts)
-    warnings += _about_new_students(facts, rules.parts, download, graded_before)
+        _check_teams_have_work(request.teams, records, rules.parts)
+    warnings += _about_unused_names(request.names_file, names_file, records, rules.parts)
+    warnings += _about_new_students(records, rules.parts, download, graded_before)
     return download, warnings
 
 
@@ -186,7 +188,7 @@ def _record_lists(matcher: Matcher, request: ClassInput, exported: Sequence[Shee
         exported: the rows of the `--submitted` list if a course system exported that list. Otherwise empty.
     """
     team_rows = () if request.teams is None else read_teams(request.teams, matcher)
-    claim_work(matcher.facts, team_rows or exported)
+    claim_work(matcher.records, team_rows or exported)
     students = matcher.record([*map(identity_in, exported)], enrols=True)
     if not team_rows:  # the export's teams apply only if `--teams` gives none
         kept = set_teams(matcher, exported, students, replaces="unshared")
@@ -216,7 +218,7 @@ def _record_teams(matcher: Matcher, rows: Sequence[SheetRow], *, is_of_this_assi
     set_teams(matcher, rows, matcher.record(members, enrols=True), replaces="all")
 
 
-def _without_staff(matcher: Matcher, download: Sequence[Taken], staff: Sequence[Identity]) -> list[Taken]:
+def _without_staff(matcher: Matcher, download: Sequence[HandIn], staff: Sequence[Identity]) -> list[HandIn]:
     """Returns `download` without the submissions of the `staff`.
 
     A submission stays if it may also be that of a listed student or of a team, which may be named after its founder.
@@ -230,33 +232,33 @@ def _without_staff(matcher: Matcher, download: Sequence[Taken], staff: Sequence[
         own = spellings(author.names, (value for _, value in author.ids), author.files)
         return not of_staff.isdisjoint(own) and of_class.isdisjoint(author.sought)
 
-    return [taken for taken in download if not is_of_staff(identity_of(taken))]
+    return [hand_in for hand_in in download if not is_of_staff(identity_of(hand_in))]
 
 
 def _spellings_of_class(matcher: Matcher, staff: Sequence[Identity]) -> set[Spelling]:
     """Returns the spellings of the current teams, and of the listed students who do not belong to the `staff`."""
-    team_names = [team.name for team in _teams_of(matcher.facts, matcher.parts)]
+    team_names = [team.name for team in _teams_of(matcher.records, matcher.parts)]
     found = {*spellings(team_names, (), ())}
     staff_ids = {value for who in staff for _, value in who.ids}  # an earlier list may have had them as students
-    for student in matcher.facts.roster.students.values():
+    for student in matcher.records.roster.students.values():
         if student.is_listed and staff_ids.isdisjoint(student.id_values):
             found.update(spellings(student.names, student.id_values, ()))
     return found
 
 
-def _teams_of(facts: Facts, parts: Sequence[str]) -> list[Team]:
-    return [team for part in parts for team in facts.roster.teams.get(part, ())]
+def _teams_of(records: SemesterRecords, parts: Sequence[str]) -> list[Team]:
+    return [team for part in parts for team in records.roster.teams.get(part, ())]
 
 
 # ------------------------------------------------------------------ signs of a mistake in the input
 
 
-def _check_no_list_needed(request: ClassInput, rules: Rules, download: Mapping[str, Taken], repairs: Repairs) -> None:
+def _check_no_list_needed(request: ClassInput, rules: Rules, download: Mapping[str, HandIn], repairs: Repairs) -> None:
     """Raises `UsageError` if lateness costs points, and work would count as on time only for lack of a list."""
     if not rules.late.percent_per_day:
         return
     # Canvas marks late work in the names of the files, so `by_system` would have noticed any.
-    unmarked = [key for key, taken in download.items() if owner_of(taken.handed_in).system != "Canvas"]
+    unmarked = [key for key, hand_in in download.items() if owner_of(hand_in.handed_in).system != "Canvas"]
     for part in rules.parts:
         is_any_untimed = any((key, part) not in repairs.with_stored_time for key in unmarked)
         if is_any_untimed and not request.course.instructor.is_off("submitted", part):
@@ -267,19 +269,21 @@ def _check_no_list_needed(request: ClassInput, rules: Rules, download: Mapping[s
             )
 
 
-def _check_teams_have_work(path: Path, facts: Facts, parts: Sequence[str]) -> None:
+def _check_teams_have_work(path: Path, records: SemesterRecords, parts: Sequence[str]) -> None:
     """Raises `UsageError` if no team in `parts`, and no member of one, has work. `path` is the list of teams."""
-    if not any(team.author or facts.work.keys() & {*team.members} for team in _teams_of(facts, parts)):
+    if not any(team.author or records.work.keys() & {*team.members} for team in _teams_of(records, parts)):
         raise UsageError(
             f"--teams {path}: none of the teams or students in this file matches a submission; write their "
             "names as they appear in the names of the submitted files"
         )
 
 
-def _about_unused_names(path: Path | None, names_file: NamesFile, facts: Facts, parts: Sequence[str]) -> list[str]:
+def _about_unused_names(
+    path: Path | None, names_file: NamesFile, records: SemesterRecords, parts: Sequence[str]
+) -> list[str]:
     """Returns a warning if the `--names` file at `path` names students who have no work in `parts`."""
-    students = facts.roster.students
-    with_work = {who.name for key, who in students.items() if not facts.work.get(key, {}).keys().isdisjoint(parts)}
+    students = records.roster.students
+    with_work = {who.name for key, who in students.items() if not records.work.get(key, {}).keys().isdisjoint(parts)}
     unused = [plain(name) for name in dict.fromkeys(names_file.names.values()) if readable(name) not in with_work]
     if not unused:
         return []
@@ -290,35 +294,37 @@ def _about_unused_names(path: Path | None, names_file: NamesFile, facts: Facts, 
 
 
 def _about_new_students(
-    facts: Facts, parts: Sequence[str], download: Mapping[str, Taken], graded_before: Collection[str]
+    records: SemesterRecords, parts: Sequence[str], download: Mapping[str, HandIn], graded_before: Collection[str]
 ) -> list[str]:
     """Returns a warning if no author in `download` was graded before.
 
     Teams and anonymous participants are not compared, because they may be new in each part.
     """
-    if any(team.author in download for team in _teams_of(facts, parts)):
+    if any(team.author in download for team in _teams_of(records, parts)):
         return []
-    anonymous = {key for key, student in facts.roster.students.items() if student.is_anonymous}
+    anonymous = {key for key, student in records.roster.students.items() if student.is_anonymous}
     return all_new(download.keys() - anonymous, {*graded_before} - anonymous)
 
 
 # ------------------------------------------------------------------ extended deadlines
 
 
-def _later_deadlines(due: float, rules: Rules, facts: Facts, download: Mapping[str, Taken]) -> dict[str, float]:
+def _later_deadlines(
+    due: float, rules: Rules, records: SemesterRecords, download: Mapping[str, HandIn]
+) -> dict[str, float]:
     """Maps a repository's folder name to its extended deadline, in seconds since 1970.
 
     A student's repository is included only if the student has an extension in every part that is being graded. A team's
     repository gets the latest deadline of any member.
     """
     found: dict[str, float] = {}
-    teams = facts.roster.teams_in(rules.parts[0])
-    for key, by_part in facts.exceptions.items():
+    teams = records.roster.teams_in(rules.parts[0])
+    for key, by_part in records.exceptions.items():
         allowed = (by_part.get(part, Allowance()) for part in rules.parts)
         deadline = min(grant.until or time_after(due, grant.extension, rules.timezone) for grant in allowed)
-        taken = download.get(key)
-        if taken is None and key in teams:
-            taken = download.get(teams[key].author)
-        if taken is not None and deadline > found.get(taken.handed_in, due):
-            found[taken.handed_in] = deadline
+        hand_in = download.get(key)
+        if hand_in is None and key in teams:
+            hand_in = download.get(teams[key].author)
+        if hand_in is not None and deadline > found.get(hand_in.handed_in, due):
+            found[hand_in.handed_in] = deadline
     return found

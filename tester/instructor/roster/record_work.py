@@ -1,4 +1,4 @@
-"""Stores the submissions of a download in the facts, and decides what becomes of the work that is stored already."""
+"""Stores the submissions of a download in the records, and decides what becomes of the work that is stored already."""
 
 from __future__ import annotations
 
@@ -15,32 +15,34 @@ from tester.course.submission.read_submission import differing_files
 from tester.course.submission.submission import Refusal, Submission
 from tester.instructor.platforms import canvas
 from tester.instructor.roster.class_input import ClassInput
-from tester.instructor.roster.downloads.one_for_each_student import Taken
-from tester.instructor.roster.facts import SECOND, Facts, Work
+from tester.instructor.roster.downloads.one_for_each_student import HandIn
 from tester.instructor.roster.lateness import ON_TIME, HandInTime, Times, is_reopened
 from tester.instructor.roster.repairs import Repairs
 from tester.instructor.roster.roster import Roster
+from tester.instructor.roster.semester_records import SECOND, SemesterRecords, Work
 from tester.instructor.spreadsheets.safe_text import plain
 
 
-def keep_over_drafts(facts: Facts, parts: Sequence[str], download: dict[str, Taken], times: Times) -> list[str]:
+def keep_over_drafts(
+    records: SemesterRecords, parts: Sequence[str], download: dict[str, HandIn], times: Times
+) -> list[str]:
     """Changes `download` and `times` in place: a draft does not displace work that its student has handed in.
 
     Returns a warning that names the students whose drafts have other files than that work.
     """
     names = []
-    for key, taken in download.items():
-        works = facts.work.get(key, {})
+    for key, hand_in in download.items():
+        works = records.work.get(key, {})
         stored = works.get(parts[0])
-        if not isinstance(stored, Submission) or not _is_draft_over(stored, taken.result, times[key]):
+        if not isinstance(stored, Submission) or not _is_draft_over(stored, hand_in.result, times[key]):
             continue
         # A download has one submission for all parts, so the stored work can replace it only if all parts share it.
         if not all(_has_same_files(works.get(part), stored) for part in parts):
             continue
-        download[key] = replace(taken, result=stored)
+        download[key] = replace(hand_in, result=stored)
         times[key] = None  # the stored time stays
-        if not _has_same_files(stored, taken.result):
-            names.append(plain(facts.roster.titles()[key]))
+        if not _has_same_files(stored, hand_in.result):
+            names.append(plain(records.roster.titles()[key]))
     if not names:
         return []
     return [
@@ -63,9 +65,14 @@ def _has_same_files(stored: Work | None, new: Work) -> bool:
 
 
 def record_work(
-    facts: Facts, download: Mapping[str, Taken], times: Times, request: ClassInput, rules: Rules, repairs: Repairs
+    records: SemesterRecords,
+    download: Mapping[str, HandIn],
+    times: Times,
+    request: ClassInput,
+    rules: Rules,
+    repairs: Repairs,
 ) -> list[str]:
-    """Stores the submissions of `download` in `facts`.
+    """Stores the submissions of `download` in `records`.
 
     Returns a warning for each stored submission that is replaced, since the replacement may be an older version.
 
@@ -74,34 +81,34 @@ def record_work(
     """
     # With --only, the user asks to discard what is stored. With --at-deadline, an earlier commit may be the right one.
     if not request.only and not request.at_deadline:
-        _check_nothing_older(facts, download, times, rules.parts, repairs)
-    before = facts.counted()
-    titles = facts.roster.titles()
-    _drop_work(facts, _obsolete_keys(facts, download, times, only=request.only), rules.parts)
+        _check_nothing_older(records, download, times, rules.parts, repairs)
+    before = records.counted()
+    titles = records.roster.titles()
+    _drop_work(records, _obsolete_keys(records, download, times, only=request.only), rules.parts)
     for part in rules.parts:
-        _drop_superseded_by_teams(facts, download, part)
+        _drop_superseded_by_teams(records, download, part)
         due = rules.due_at(part)
-        due_dates = facts.dates.setdefault(part, [])
+        due_dates = records.dates.setdefault(part, [])
         if due is not None and due not in due_dates:
             due_dates.append(due)
-        for key, taken in download.items():
-            work = _timed(taken.result, times[key], facts.work.get(key, {}).get(part), due, due_dates)
-            facts.put(key, repairs.record(key, part, taken, work, is_timed=request.is_timed), [part])
-            facts.contested.pop((key, part), None)  # the new submission settles which of two earlier ones counts
-    facts.check_uncontested()
-    return _replacements(before, facts.counted(), titles, rules, is_dry_run=request.dry_run)
+        for key, hand_in in download.items():
+            work = _timed(hand_in.result, times[key], records.work.get(key, {}).get(part), due, due_dates)
+            records.put(key, repairs.record(key, part, hand_in, work, is_timed=request.is_timed), [part])
+            records.contested.pop((key, part), None)  # the new submission settles which of two earlier ones counts
+    records.check_uncontested()
+    return _replacements(before, records.counted(), titles, rules, is_dry_run=request.dry_run)
 
 
 def _check_nothing_older(
-    facts: Facts, download: Mapping[str, Taken], times: Times, parts: Sequence[str], repairs: Repairs
+    records: SemesterRecords, download: Mapping[str, HandIn], times: Times, parts: Sequence[str], repairs: Repairs
 ) -> None:
     older_keys = [
         key
-        for key, taken in download.items()
-        if any(_is_older(taken, times[key], facts.work.get(key, {}).get(part), repairs) for part in parts)
+        for key, hand_in in download.items()
+        if any(_is_older(hand_in, times[key], records.work.get(key, {}).get(part), repairs) for part in parts)
     ]
     if older_keys:
-        titles = facts.roster.titles()
+        titles = records.roster.titles()
         raise UsageError(
             f"this download would replace the graded work of {some([plain(titles[key]) for key in older_keys])} by "
             "other files that were not submitted later; download the submissions and the list of late work again; to "
@@ -109,16 +116,16 @@ def _check_nothing_older(
         )
 
 
-def _is_older(taken: Taken, time: HandInTime | None, stored: Work | None, repairs: Repairs) -> bool:
-    """Whether `taken` has other files than `stored`, but was not submitted later. A repair is never older."""
-    if stored is None or repairs.is_by_hand(taken, stored) or _is_same_upload(stored, taken.result):
+def _is_older(hand_in: HandIn, time: HandInTime | None, stored: Work | None, repairs: Repairs) -> bool:
+    """Whether `hand_in` has other files than `stored`, but was not submitted later. A repair is never older."""
+    if stored is None or repairs.is_by_hand(hand_in, stored) or _is_same_upload(stored, hand_in.result):
         return False
     at = time.arrival.at if time else None
     if at is None or stored.arrival.at is None:
-        return canvas.is_earlier_file(taken.handed_in, stored.handed_in)
+        return canvas.is_earlier_file(hand_in.handed_in, stored.handed_in)
     if at == stored.arrival.at:
         # Either the download or the list is out of date, unless a refused upload was corrected or is read differently.
-        return isinstance(stored, Submission) and isinstance(taken.result, Submission)
+        return isinstance(stored, Submission) and isinstance(hand_in.result, Submission)
     return at < stored.arrival.at
 
 
@@ -128,10 +135,10 @@ def _is_same_upload(stored: Work, new: Work) -> bool:
     return isinstance(stored, Refusal) and isinstance(new, Refusal) and stored.content == new.content
 
 
-def _obsolete_keys(facts: Facts, download: Mapping[str, Taken], times: Times, *, only: bool) -> list[str]:
+def _obsolete_keys(records: SemesterRecords, download: Mapping[str, HandIn], times: Times, *, only: bool) -> list[str]:
     """Returns the keys of the stored work that is not in `download`, and that no longer counts in the current parts."""
     keys = []
-    for key in facts.work:
+    for key in records.work:
         if key in download:
             continue
         # A reopened attempt has no files, so the student's absence from the download does not withdraw the work.
@@ -142,13 +149,13 @@ def _obsolete_keys(facts: Facts, download: Mapping[str, Taken], times: Times, *,
     return keys
 
 
-def _drop_work(facts: Facts, keys: Sequence[str], parts: Sequence[str]) -> None:
+def _drop_work(records: SemesterRecords, keys: Sequence[str], parts: Sequence[str]) -> None:
     """Drops the work of `keys` in `parts`. A student who was known only from that work leaves the roster."""
-    roster = facts.roster
+    roster = records.roster
     needed = _needed_without_work(roster)
     for key in keys:
-        facts.drop(key, parts)
-        if key in roster.students and key not in facts.work and key not in needed:
+        records.drop(key, parts)
+        if key in roster.students and key not in records.work and key not in needed:
             roster.remove(roster.students[key])
 
 
@@ -160,19 +167,19 @@ def _needed_without_work(roster: Roster) -> set[str]:
     return needed
 
 
-def _drop_superseded_by_teams(facts: Facts, download: Mapping[str, Taken], part: str) -> None:
+def _drop_superseded_by_teams(records: SemesterRecords, download: Mapping[str, HandIn], part: str) -> None:
     """Drops the stored work in `part` that would count instead of, or beside, a team's submission in `download`."""
     superseded: set[str] = set()
     files = set()
-    for team in facts.roster.teams.get(part, ()):
+    for team in records.roster.teams.get(part, ()):
         if team.author in download:
             files.add(download[team.author].handed_in)
             if team.is_shared:  # a member's own work would take precedence over the team's
                 superseded.update(team.members)
     # A grading of format 2 has a copy of the team's file for each member.
-    superseded |= {key for key, works in facts.work.items() if part in works and works[part].handed_in in files}
+    superseded |= {key for key, works in records.work.items() if part in works and works[part].handed_in in files}
     for key in superseded - download.keys():
-        facts.drop(key, [part])
+        records.drop(key, [part])
 
 
 def _timed(

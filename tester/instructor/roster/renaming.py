@@ -17,9 +17,9 @@ from labrpc.errors import UsageError
 from tester.course.submission.folders_and_archives import plain_name
 from tester.course.submission.submission_names import alike
 from tester.instructor.roster.downloads.identity import owner_of
-from tester.instructor.roster.facts import Facts, Work
 from tester.instructor.roster.matching import Matcher
 from tester.instructor.roster.roster import Student
+from tester.instructor.roster.semester_records import SemesterRecords, Work
 from tester.instructor.spreadsheets.safe_text import plain
 
 
@@ -31,7 +31,7 @@ def apply_names(matcher: Matcher) -> None:
     Raises:
         UsageError: the rows contradict each other.
     """
-    holders = _holders_by_alias(matcher.facts) if matcher.names else {}
+    holders = _holders_by_alias(matcher.records) if matcher.names else {}
     merges: dict[Student, Student] = {}
     for alias, name in matcher.names.items():
         found = [student for student in holders.get(alias, ()) if not student.is_team]
@@ -45,15 +45,15 @@ def apply_names(matcher: Matcher) -> None:
                     "of these names in the column `student`"
                 )
             )
-        matcher.facts.merge(source, target)
+        matcher.records.merge(source, target)
     matcher.refresh()
 
 
-def _holders_by_alias(facts: Facts) -> dict[str, set[Student]]:
+def _holders_by_alias(records: SemesterRecords) -> dict[str, set[Student]]:
     """Maps each text by which a row may refer to a roster entry to the entries that it fits."""
     holders: dict[str, set[Student]] = defaultdict(set)
-    for student in facts.roster.students.values():
-        of_work = (alias for work in facts.work.get(student.key, {}).values() for alias in _aliases(work))
+    for student in records.roster.students.values():
+        of_work = (alias for work in records.work.get(student.key, {}).values() for alias in _aliases(work))
         for alias in (*map(alike, (*student.names, *student.files)), *student.id_values, *of_work):
             holders[alias].add(student)
     return holders
@@ -64,20 +64,20 @@ def _apply_row(matcher: Matcher, alias: str, name: str, holder: Student) -> dict
 
     Returns the merge that must follow after all rows, as {source: target}, or {} if renaming was enough.
     """
-    facts = matcher.facts
+    records = matcher.records
     target = matcher.called(name, [holder])
     if target is holder:
         matcher.rename(holder, name)
         return {}
-    work = facts.work.get(holder.key, {})
+    work = records.work.get(holder.key, {})
     parts = _parts_meant(work, alias, matcher.names)
     is_name_in_use = holder.name in matcher.names.values()
     is_between_named_students = holder.is_named and target is not None and bool(parts)
     source = holder
     if is_name_in_use or is_between_named_students or _covers_only_some(work, alias):
         if target is None:
-            target = facts.roster.enrol(name)
-        source = _split(facts, holder, alias, parts)
+            target = records.roster.enrol(name)
+        source = _split(records, holder, alias, parts)
     matcher.rename(target or holder, name)
     return {} if target is None else {source: target}
 
@@ -97,18 +97,18 @@ def _covers_only_some(work: Mapping[str, Work], alias: str) -> bool:
     return 0 < len(named) < len(work) and owner_of(named[0].handed_in).system != "Canvas"
 
 
-def _split(facts: Facts, holder: Student, alias: str, parts: Collection[str]) -> Student:
+def _split(records: SemesterRecords, holder: Student, alias: str, parts: Collection[str]) -> Student:
     """Moves the work of `holder` in `parts` to a new roster entry, and returns that entry.
 
     The names, files and ids that belong to the work move with it. `alias` is the file name or id by which the `--names`
     file refers to the work.
     """
-    new = facts.roster.enrol(f"the author of {alias}")
-    facts.move(holder, new, parts)
+    new = records.roster.enrol(f"the author of {alias}")
+    records.move(holder, new, parts)
     texts = {alias}
     if not holder.is_listed:
-        moved = {*map(_author, facts.work.get(new.key, {}).values())}
-        kept = {*map(_author, facts.work.get(holder.key, {}).values())}
+        moved = {*map(_author, records.work.get(new.key, {}).values())}
+        kept = {*map(_author, records.work.get(holder.key, {}).values())}
         texts |= moved - kept - {alike(holder.name)}
     new.ids = [pair for pair in holder.ids if pair[1] in texts]
     new.names = [name for name in holder.names if alike(name) in texts]

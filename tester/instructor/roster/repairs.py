@@ -17,8 +17,8 @@ from tester.course.submission.given_files import own_files
 from tester.course.submission.read_submission import digest_of
 from tester.course.submission.submission import Refusal, Submission
 from tester.instructor.roster.downloads.identity import owner_of
-from tester.instructor.roster.downloads.one_for_each_student import Taken
-from tester.instructor.roster.facts import Facts, Work
+from tester.instructor.roster.downloads.one_for_each_student import HandIn
+from tester.instructor.roster.semester_records import SemesterRecords, Work
 from tester.instructor.spreadsheets.safe_text import plain
 
 
@@ -31,33 +31,38 @@ class Repairs:
     """
 
     def __init__(
-        self, facts: Facts, parts: Sequence[str], earns_nothing: Callable[[Submission, str], bool], *, is_single: bool
+        self,
+        records: SemesterRecords,
+        parts: Sequence[str],
+        earns_nothing: Callable[[Submission, str], bool],
+        *,
+        is_single: bool,
     ) -> None:
-        self._facts, self._parts, self._earns_nothing, self._is_single = facts, parts, earns_nothing, is_single
+        self._records, self._parts, self._earns_nothing, self._is_single = records, parts, earns_nothing, is_single
         self._kept: dict[tuple[str, str], Submission] = {}
         """Maps (roster key, part) to the stored repair that `keep` has chosen over the student's upload."""
         self.with_stored_time: set[tuple[str, str]] = set()
         """Each (roster key, part) whose repair has kept the stored time, because the command was given no times."""
 
-    def keep(self, download: dict[str, Taken]) -> list[str]:
+    def keep(self, download: dict[str, HandIn]) -> list[str]:
         """Changes `download` in place: where a student's upload was repaired earlier, the repair takes its place.
 
         Returns a message for each such student. An upload that is graded on its own is never swapped for its repair.
         That lets the instructor withdraw a repair.
         """
         messages = []
-        for key, taken in download.items():
-            if self._is_single and not taken.among:
+        for key, hand_in in download.items():
+            if self._is_single and not hand_in.among:
                 continue
             for part in self._parts:
-                repair = self._facts.work.get(key, {}).get(part)
-                if isinstance(repair, Submission) and self._was_replaced(key, part, taken.result):
-                    self._kept[key, part] = replace(repair, handed_in=taken.result.handed_in or repair.handed_in)
+                repair = self._records.work.get(key, {}).get(part)
+                if isinstance(repair, Submission) and self._was_replaced(key, part, hand_in.result):
+                    self._kept[key, part] = replace(repair, handed_in=hand_in.result.handed_in or repair.handed_in)
             if kept := [self._kept[key, part] for part in self._parts if (key, part) in self._kept]:
-                download[key] = replace(taken, result=kept[0])
-                file = taken.handed_in or taken.original
+                download[key] = replace(hand_in, result=kept[0])
+                file = hand_in.handed_in or hand_in.original
                 text = (
-                    f"{self._facts.roster.titles()[key]}: {file} has already been replaced by a corrected copy, so "
+                    f"{self._records.roster.titles()[key]}: {file} has already been replaced by a corrected copy, so "
                     "the copy (submission "
                 )
                 messages.append(
@@ -68,41 +73,41 @@ class Repairs:
                 )
         return messages
 
-    def record(self, key: str, part: str, taken: Taken, new: Work, *, is_timed: bool) -> Work:
+    def record(self, key: str, part: str, hand_in: HandIn, new: Work, *, is_timed: bool) -> Work:
         """Returns the work to store for the student `key` in `part`. If it is a repair, remembers the replaced upload.
 
         A repair inherits the upload's file name, since the course system needs that name to deliver the report.
 
         Args:
-            taken: the submission as it was read.
+            hand_in: the submission as it was read.
             new: the same submission, with its hand-in time filled in.
             is_timed: whether the command was given hand-in times. If not, a repair keeps the time of the upload.
         """
-        old = self._facts.work.get(key, {}).get(part)
+        old = self._records.work.get(key, {}).get(part)
         if repair := self._kept.get((key, part)):
             if is_timed:
                 return replace(repair, arrival=new.arrival, days_late=new.days_late)
             self.with_stored_time.add((key, part))
             return repair
-        marks = self._facts.replaced.get(key, {}).pop(part, [])
+        marks = self._records.replaced.get(key, {}).pop(part, [])
         if old is None or isinstance(new, Refusal):
             return new
-        is_by_hand = self.is_by_hand(taken, old)
+        is_by_hand = self.is_by_hand(hand_in, old)
         marks = self._replaced_uploads(old, new, part, marks, is_by_hand=is_by_hand)
-        if _lacks_system_name(taken, old):
+        if _lacks_system_name(hand_in, old):
             new = replace(new, handed_in=old.handed_in)
         if marks:  # it is a repair
-            self._facts.replaced.setdefault(key, {})[part] = marks
+            self._records.replaced.setdefault(key, {})[part] = marks
             if is_by_hand and not is_timed:
                 self.with_stored_time.add((key, part))
                 new = replace(new, arrival=old.arrival, days_late=old.days_late)
         return new
 
-    def is_by_hand(self, taken: Taken, old: Work) -> bool:
-        """Whether the instructor has supplied `taken` in place of `old`, as opposed to downloading it."""
-        if _lacks_system_name(taken, old):
+    def is_by_hand(self, hand_in: HandIn, old: Work) -> bool:
+        """Whether the instructor has supplied `hand_in` in place of `old`, as opposed to downloading it."""
+        if _lacks_system_name(hand_in, old):
             return True
-        return not taken.among and (self._is_single or not taken.owners)
+        return not hand_in.among and (self._is_single or not hand_in.owners)
 
     def _replaced_uploads(self, old: Work, new: Work, part: str, marks: list[str], *, is_by_hand: bool) -> list[str]:
         """Returns the fingerprints of the uploads that `new` repairs, or [] if `new` is no repair.
@@ -116,16 +121,16 @@ class Repairs:
         return []
 
     def _was_replaced(self, key: str, part: str, work: Work) -> bool:
-        marks: Mapping[str, list[str]] = self._facts.replaced.get(key, {})
+        marks: Mapping[str, list[str]] = self._records.replaced.get(key, {})
         unhashed = [_fingerprint(replace(work, content=""))] if isinstance(work, Refusal) else []
         if isinstance(work, Submission) and work.found_in:  # earlier releases refused untidy work
             unhashed = [work.content, f"refused {work.handed_in}"]
         return any(mark in marks.get(part, ()) for mark in (_fingerprint(work), *unhashed))
 
 
-def _lacks_system_name(taken: Taken, old: Work) -> bool:
-    """Whether a course system has named the file of `old`, but not that of its replacement `taken`."""
-    return not taken.owners and bool(owner_of(old.handed_in).system)
+def _lacks_system_name(hand_in: HandIn, old: Work) -> bool:
+    """Whether a course system has named the file of `old`, but not that of its replacement `hand_in`."""
+    return not hand_in.owners and bool(owner_of(old.handed_in).system)
 
 
 def _fingerprint(work: Work) -> str:

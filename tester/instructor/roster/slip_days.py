@@ -12,19 +12,19 @@ from collections.abc import Iterator
 from tester.course.settings.course_rules import Rules
 from tester.instructor.platforms import moodle
 from tester.instructor.roster.downloads.identity import owner_of
-from tester.instructor.roster.facts import Facts
 from tester.instructor.roster.points import Points
 from tester.instructor.roster.roster import Student
+from tester.instructor.roster.semester_records import SemesterRecords
 
 
-def overspent(facts: Facts, rules: Rules, points: Points) -> dict[tuple[str, str], str]:
+def overspent(records: SemesterRecords, rules: Rules, points: Points) -> dict[tuple[str, str], str]:
     """Maps (roster key, part) to a message, for each result whose slip days its student may have spent already."""
     if not rules.slip_days:
         return {}
     parts = sorted(rules.parts, key=lambda part: (rules.due_at(part) or math.inf, part))
     used = _used(points, rules)
-    people = [who for who in facts.roster.students.values() if not who.is_team]
-    spendings = [_Spending(part, people, _groups(facts, points, part), used) for part in parts]
+    people = [who for who in records.roster.students.values() if not who.is_team]
+    spendings = [_Spending(part, people, _groups(records, points, part), used) for part in parts]
     found: dict[tuple[str, str], str] = {}
     for student in people:
         found.update(_overspent_by(student, spendings, rules.slip_days))
@@ -89,15 +89,15 @@ def _used(points: Points, rules: Rules) -> dict[tuple[str, str], int]:
     return used
 
 
-def _groups(facts: Facts, points: Points, part: str) -> dict[str, str]:
+def _groups(records: SemesterRecords, points: Points, part: str) -> dict[str, str]:
     """Maps each member of a Moodle group that is graded like one student in `part` to the group's roster key.
 
     A member who has a result of their own, such as points by hand, does not get the group's.
     """
     own = {key for key, score in points.scores.items() for of in score.parts if of.part == part and of.is_graded}
     groups = {}
-    for key, team in facts.roster.teams_in(part).items():
-        work = facts.work.get(team.author, {}).get(part)
+    for key, team in records.roster.teams_in(part).items():
+        work = records.work.get(team.author, {}).get(part)
         if key in own or team.is_shared or work is None:
             continue
         if owner_of(work.handed_in).system == moodle.NAME:

@@ -17,10 +17,10 @@ from tester.course.submission.submission_names import alike
 from tester.instructor.platforms import moodle
 from tester.instructor.roster.downloads.identity import Identity, owner_of
 from tester.instructor.roster.downloads.students_in_list import EXPORTED, TEAM, WHO, identity_in, name_in
-from tester.instructor.roster.facts import Facts
 from tester.instructor.roster.matching import Matcher
 from tester.instructor.roster.old_teams import name_old_teams
 from tester.instructor.roster.roster import Student, Team
+from tester.instructor.roster.semester_records import SemesterRecords
 from tester.instructor.roster.team_index import TeamIndex, TeamNames
 from tester.instructor.spreadsheets.safe_text import plain
 from tester.instructor.spreadsheets.spreadsheet import SheetRow, read_table
@@ -66,7 +66,7 @@ def default_group(rows: Sequence[SheetRow]) -> list[str]:
 # ------------------------------------------------------------------ work that turns out to be a team's
 
 
-def claim_work(facts: Facts, rows: Sequence[SheetRow]) -> None:
+def claim_work(records: SemesterRecords, rows: Sequence[SheetRow]) -> None:
     """Moves stored work from a student to a team, if the work's file is named after a team in `rows`.
 
     Canvas names a team's file with the ID of one member. So while the team was unknown, its work may have been credited
@@ -79,12 +79,12 @@ def claim_work(facts: Facts, rows: Sequence[SheetRow]) -> None:
     # If a team has the name of a person, a file with that name may be the person's own work.
     names_of_people = {alike(text) for who in people for text in _names_and_ids(who)}
     teams = TeamNames(Team(name) for name in names if alike(name) not in names_of_people)
-    name_old_teams(facts, teams, people)
-    index = TeamIndex(facts.roster)
-    for student in list(facts.roster.students.values()):
+    name_old_teams(records, teams, people)
+    index = TeamIndex(records.roster)
+    for student in list(records.roster.students.values()):
         if not student.is_team:
-            lost_names = _claim_from(student, facts, teams, index)
-            _correct_entry(student, facts, lost_names)
+            lost_names = _claim_from(student, records, teams, index)
+            _correct_entry(student, records, lost_names)
 
 
 def _team_names(rows: Sequence[SheetRow]) -> list[str]:
@@ -100,13 +100,13 @@ def _names_and_ids(person: Identity) -> list[str]:
     return [*person.names, *(value for _, value in person.ids)]
 
 
-def _claim_from(student: Student, facts: Facts, teams: TeamNames, index: TeamIndex) -> set[str]:
+def _claim_from(student: Student, records: SemesterRecords, teams: TeamNames, index: TeamIndex) -> set[str]:
     """Gives the work of `student` that is named after one of `teams` to that team.
 
     Returns the names under which the work that has left the student's entry was handed in.
     """
     lost_names = set()
-    for part, work in list(facts.work.get(student.key, {}).items()):
+    for part, work in list(records.work.get(student.key, {}).items()):
         if student.is_named:  # the `--names` file overrules the file's name
             name = student.name
             team = teams.of_file([name], "")
@@ -120,7 +120,7 @@ def _claim_from(student: Student, facts: Facts, teams: TeamNames, index: TeamInd
         author = index.author_of(team, name, student if is_only_the_team else None)
         index.named(part, team.name).author = author.key
         if author is not student:
-            _move_part(facts, student, author, part)
+            _move_part(records, student, author, part)
             student.names = _names_besides(student, team, name, work.handed_in)
             student.files = _files_besides(student, team)
             lost_names.add(name)
@@ -136,21 +136,21 @@ def _files_besides(student: Student, team: Team) -> list[str]:
     return [file for file in student.files if not team.is_called(owner_of(file).student, file)]
 
 
-def _move_part(facts: Facts, student: Student, author: Student, part: str) -> None:
+def _move_part(records: SemesterRecords, student: Student, author: Student, part: str) -> None:
     """Moves the work in `part` from `student` to `author`, with its exceptions and the points that were last shown."""
-    facts.move(student, author, [part])
-    if part in facts.shown.get(student.key, {}):
-        facts.shown.setdefault(author.key, {})[part] = facts.shown[student.key].pop(part)
-    if part in facts.exceptions.get(student.key, {}):
-        facts.exceptions.setdefault(author.key, {})[part] = facts.exceptions[student.key].pop(part)
+    records.move(student, author, [part])
+    if part in records.shown.get(student.key, {}):
+        records.shown.setdefault(author.key, {})[part] = records.shown[student.key].pop(part)
+    if part in records.exceptions.get(student.key, {}):
+        records.exceptions.setdefault(author.key, {})[part] = records.exceptions[student.key].pop(part)
 
 
-def _correct_entry(student: Student, facts: Facts, lost_names: Collection[str]) -> None:
+def _correct_entry(student: Student, records: SemesterRecords, lost_names: Collection[str]) -> None:
     """Removes the entry `student` if nothing is left of it, or renames it if its name has turned out to be a team's."""
-    if student.key not in facts.work and not student.is_listed and student.name not in student.names:
-        facts.roster.remove(student)
+    if student.key not in records.work and not student.is_listed and student.name not in student.names:
+        records.roster.remove(student)
     elif not student.is_team and student.name in lost_names:
-        names_in_work = [work.original for work in facts.work.get(student.key, {}).values()]
+        names_in_work = [work.original for work in records.work.get(student.key, {}).values()]
         best_first = (*names_in_work, *reversed(student.names), *student.id_values, student.name)
         student.name = next(filter(None, best_first))
         student.is_named = False
@@ -178,7 +178,7 @@ def set_teams(
     listed = _ListedTeams(rows, students)
     if not listed.team_of:
         return []
-    roster = matcher.facts.roster
+    roster = matcher.records.roster
     index = TeamIndex(roster)
     kept = []
     for part in matcher.parts:

@@ -23,7 +23,7 @@ from tester.course.settings.point_rules import TestRule
 from tester.engine.graded import graded_parts
 from tester.instructor.course_folder.course_stamp import Stamp, check_owner, stamp_of
 from tester.instructor.course_folder.stored_runs import GRADED_POLICIES
-from tester.instructor.roster.facts import stored_course
+from tester.instructor.roster.semester_records import stored_course
 
 _FACT = "course file"
 _STAMPS = "course stamps"

@@ -24,8 +24,8 @@ from tester.course.submission.skeleton import skeleton
 from tester.course.submission.submission import Refusal, Submission
 from tester.course.submission.submission_names import safe_name
 from tester.instructor.roster.downloads.students_in_list import identity_in
-from tester.instructor.roster.facts import Facts, stored_course
 from tester.instructor.roster.matching import Matcher
+from tester.instructor.roster.semester_records import SemesterRecords, stored_course
 from tester.instructor.roster.teams import read_teams, set_teams
 from tester.instructor.similar.fingerprints import Function, Index, functions_in
 from tester.instructor.spreadsheets.safe_text import plain
@@ -116,11 +116,11 @@ def comparisons(
         raise UsageError(
             f"--parts must name one or more of the parts graded in {store.path.parent}: {', '.join(graded)}"
         )
-    facts = Facts.load(store)
-    counted = facts.counted()
-    titles = facts.roster.titles()
+    records = SemesterRecords.load(store)
+    counted = records.counted()
+    titles = records.roster.titles()
     if teams is not None:
-        _replace_teams(facts, teams, parts or graded)
+        _replace_teams(records, teams, parts or graded)
     gives_raft = gives_raft or bool(store.fact(GIVES_RAFT))
     found: list[Comparison] = []
     notes = []
@@ -135,7 +135,7 @@ def comparisons(
             continue
         package = packages_of(part)[-1]
         submissions = _submissions_for(part, counted, titles)
-        works = _works(submissions.values(), package, _teams_of(submissions, facts, part))
+        works = _works(submissions.values(), package, _teams_of(submissions, records, part))
         given, reference = skeleton_and_reference(package)
         if gives_raft and not is_raft_part(part):
             given = {**given, **{f"given/{path}": code for path, code in skeleton_and_reference("raft")[1].items()}}
@@ -143,9 +143,9 @@ def comparisons(
     return found, notes
 
 
-def _replace_teams(facts: Facts, teams: Path, parts: Sequence[str]) -> None:
-    """Replaces the teams of `parts` in `facts` by those in the file `teams`. Nothing is stored."""
-    matcher = Matcher(facts, parts)
+def _replace_teams(records: SemesterRecords, teams: Path, parts: Sequence[str]) -> None:
+    """Replaces the teams of `parts` in `records` by those in the file `teams`. Nothing is stored."""
+    matcher = Matcher(records, parts)
     rows = read_teams(teams, matcher)
     members = matcher.find([replace(identity_in(row), participant="") for row in rows])
     set_teams(matcher, rows, members, replaces="all")
@@ -163,9 +163,9 @@ def _submissions_for(
     return submissions
 
 
-def _teams_of(keys: Iterable[str], facts: Facts, part: str) -> dict[int, str]:
+def _teams_of(keys: Iterable[str], records: SemesterRecords, part: str) -> dict[int, str]:
     """Maps the index of each of the roster `keys` to the name of that student's team in `part`, if there is one."""
-    teams = facts.roster.teams_in(part)
+    teams = records.roster.teams_in(part)
     return {at: teams[key].name for at, key in enumerate(keys) if key in teams}
 
 

@@ -26,8 +26,8 @@ from tester.engine.shrinking import shrunk_run_file
 from tester.engine.status import Status
 from tester.histories.history_file import Line
 from tester.instructor.gradebook.written_grades import Written
-from tester.instructor.roster.facts import Exceptions, Shown
 from tester.instructor.roster.roster import Roster
+from tester.instructor.roster.semester_records import Exceptions, Shown
 from tester.instructor.roster.todays_rules import CourseFile
 from tester.report.drawings.page_cause import PageCause
 from tester.report.saved.folder import Failure

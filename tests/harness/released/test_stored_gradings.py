@@ -28,8 +28,8 @@ from tester.instructor.course_folder.stored_runs import GRADED_POLICIES, with_st
 from tester.instructor.gradebook.written_grades import Cell, Held, WrittenGrades, is_written_file
 from tester.instructor.results.results_folder import is_edited
 from tester.instructor.roster.changed_tests import outdated_results
-from tester.instructor.roster.facts import Facts, stored_course
 from tester.instructor.roster.migrate import open_store
+from tester.instructor.roster.semester_records import SemesterRecords, stored_course
 from tester.instructor.roster.todays_rules import CourseFile, _stamps
 from tests.harness.courses import rules_in
 from tests.harness.own_pytest import run_tester
@@ -98,7 +98,7 @@ def test_the_facts_of_a_grading_are_read_field_by_field(enter, course):
     # The facts about uploads have their own tests below.
     stored = dict(rows_of(grades, "SELECT name, value FROM facts WHERE name != 'tests' AND name NOT LIKE 'written %'"))
     with open_store(grades) as store:
-        read = {**vars(Facts.load(store)), "course": stored_course(store).as_json()}
+        read = {**vars(SemesterRecords.load(store)), "course": stored_course(store).as_json()}
         read["course file"] = CourseFile.load(store)
         read["course stamps"] = {part: list(stamp) for part, stamp in _stamps(store, NO_COURSE).items()}
         read["policies"] = json.loads(store.fact(GRADED_POLICIES, "{}"))
@@ -118,7 +118,7 @@ def test_every_stored_fact_is_asked_for_by_its_name(enter, course):
     grades = enter(course)
     stored = {name for (name,) in rows_of(grades, "SELECT name FROM facts")}
     with mock.patch.object(Store, "fact", autospec=True, side_effect=Store.fact) as fact, open_store(grades) as store:
-        Facts.load(store)
+        SemesterRecords.load(store)
         CourseFile.load(store)
         stored_course(store)
         store.missing()
@@ -361,7 +361,7 @@ def test_the_lists_of_teams_lateness_and_exceptions_give_the_same_points_in_a_ne
 
     assert gradebook(*WITH_LISTS) == {**WITH_LISTS, "bob": "65"}
     with open_store(grades) as store:
-        assert Facts.load(store).exceptions["bob"]["2A"].reasons == ("the handout was unclear",)
+        assert SemesterRecords.load(store).exceptions["bob"]["2A"].reasons == ("the handout was unclear",)
 
 
 @pytest.mark.slow

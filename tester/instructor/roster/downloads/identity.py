@@ -14,7 +14,7 @@ from tester.course.submission.submission_names import alike, safe_name
 from tester.instructor.platforms import canvas, moodle
 from tester.instructor.platforms.owner import Owner
 from tester.instructor.roster.downloads.download_names import owners_in
-from tester.instructor.roster.downloads.one_for_each_student import Taken
+from tester.instructor.roster.downloads.one_for_each_student import HandIn
 
 Id = tuple[str, str]
 """An id of a student as (kind, value), such as ("sid", "12345").
@@ -94,18 +94,18 @@ class Identity:
         return {(step, other, text) for step, kind, text in own for other in _MATCHING_KINDS[kind]}
 
 
-def identity_of(taken: Taken) -> Identity:
+def identity_of(hand_in: HandIn) -> Identity:
     """Returns the identity of a submission's author, as far as the submission's name reveals it."""
-    owner = taken.owners[0] if taken.owners else Owner(taken.original, "")
+    owner = hand_in.owners[0] if hand_in.owners else Owner(hand_in.original, "")
     ids = [*zip(("Gradescope's address", "sid"), map(alike, owner.also), strict=False)]
     if owner.system == "Canvas":
         ids.append((CANVAS, owner.number))
     return Identity(
         name=owner.student,
-        where=taken.handed_in or owner.student,
+        where=hand_in.handed_in or owner.student,
         names=(owner.student,),
         ids=tuple(pair for pair in ids if pair[1]),
-        files=(taken.handed_in,) if taken.handed_in else (),
+        files=(hand_in.handed_in,) if hand_in.handed_in else (),
         participant=owner.number if owner.system == "Moodle" else "",
         is_file=True,
         is_trial=(owner.system, owner.student) == ("Canvas", canvas.TEST_STUDENT),

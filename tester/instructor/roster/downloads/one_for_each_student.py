@@ -16,7 +16,7 @@ from tester.instructor.platforms.owner import Owner
 
 
 @dataclass(frozen=True)
-class Taken:
+class HandIn:
     """The result of reading one submission.
 
     Attributes:
@@ -39,20 +39,20 @@ class Taken:
         return self.result.original or self.result.name
 
 
-def one_for_each_student(read: Sequence[Taken]) -> list[Taken]:
+def one_for_each_student(read: Sequence[HandIn]) -> list[HandIn]:
     """Returns one submission for each owner in a download. Submissions without an owner are returned unchanged."""
-    groups: dict[tuple[str, str, str], dict[str, Taken]] = {}
-    for taken in read:
-        for owner in taken.owners:
+    groups: dict[tuple[str, str, str], dict[str, HandIn]] = {}
+    for hand_in in read:
+        for owner in hand_in.owners:
             name = safe_name(owner.student)
             original = "" if name == owner.student else readable(owner.student)
-            result = replace(taken.result, name=name, original=original, handed_in=taken.handed_in)
-            files = groups.setdefault((taken.among, owner.student, owner.number), {})
-            files[taken.handed_in] = replace(taken, result=result, owners=(owner,))
-    return [*(taken for taken in read if not taken.owners), *map(one_of, groups.values())]
+            result = replace(hand_in.result, name=name, original=original, handed_in=hand_in.handed_in)
+            files = groups.setdefault((hand_in.among, owner.student, owner.number), {})
+            files[hand_in.handed_in] = replace(hand_in, result=result, owners=(owner,))
+    return [*(hand_in for hand_in in read if not hand_in.owners), *map(one_of, groups.values())]
 
 
-def one_of(files: Mapping[str, Taken]) -> Taken:
+def one_of(files: Mapping[str, HandIn]) -> HandIn:
     """Chooses a student's submission from `files`, which maps each file name to the result of reading that file."""
-    file, result = choose({file: taken.result for file, taken in files.items()})
+    file, result = choose({file: hand_in.result for file, hand_in in files.items()})
     return replace(files[file], result=result)

@@ -50,7 +50,7 @@ from tester.instructor.platforms.gradescope import METADATA, submitters_in
 from tester.instructor.platforms.owner import Owner
 from tester.instructor.roster.downloads.class_archives import ClassArchive
 from tester.instructor.roster.downloads.download_names import is_download, owners_in
-from tester.instructor.roster.downloads.one_for_each_student import Taken, one_for_each_student
+from tester.instructor.roster.downloads.one_for_each_student import HandIn, one_for_each_student
 from tester.instructor.roster.downloads.upload_hash import upload_hash
 from tester.parts import PACKAGES, packages_of
 
@@ -73,7 +73,7 @@ def take_all(
     *,
     parts: Collection[str] = (),
     until: Deadlines = lambda name: None,
-) -> list[Taken]:
+) -> list[HandIn]:
     """Reads all submissions at the paths in `arguments`, and returns them sorted by name.
 
     Args:
@@ -86,8 +86,8 @@ def take_all(
         UsageError: a path does not exist or contains no submission, or git is needed but not installed.
     """
     skeleton()  # fills the cache, so that the child processes do not each build the skeleton
-    read = [taken for argument in arguments for taken in _take_argument(argument, parts, until)]
-    return sorted(one_for_each_student(read), key=lambda taken: taken.result.name)
+    read = [hand_in for argument in arguments for hand_in in _take_argument(argument, parts, until)]
+    return sorted(one_for_each_student(read), key=lambda hand_in: hand_in.result.name)
 
 
 def passed_over(arguments: Sequence[str]) -> list[str]:
@@ -101,10 +101,10 @@ def passed_over(arguments: Sequence[str]) -> list[str]:
     return [*map(str, found), *(f"{path}: {name}" for path in archives for name in _passed_over_in(path))]
 
 
-def doubtful(taken: Sequence[Taken]) -> list[str]:
+def doubtful(hand_ins: Sequence[HandIn]) -> list[str]:
     """Returns warnings about folders and archives that were treated as a class, but may be one student's work."""
     among: dict[str, list[str]] = {}
-    for submission in taken:
+    for submission in hand_ins:
         if not submission.owners and Path(submission.among).name != "submissions":
             among.setdefault(submission.among, []).append(submission.original)
     hint = "if that path is really one student's work, pass its parent folder to `tester grade`"
@@ -118,21 +118,21 @@ def doubtful(taken: Sequence[Taken]) -> list[str]:
 # ------------------------------------------------------------------ finding submissions
 
 
-def _take_argument(argument: str, parts: Collection[str], until: Deadlines) -> Iterator[Taken]:
+def _take_argument(argument: str, parts: Collection[str], until: Deadlines) -> Iterator[HandIn]:
     """Yields the submissions that one argument of the command line names."""
     path, rev = _path_and_revision(argument)
     place = path.resolve()
     owners = {name: (owner,) for name, owner in owners_in([place.name], place.parent.name).items()}
     if _is_class_at(path, rev):
         among = str(path) if rev else argument
-        taken = [replace(one, among=among) for one in _take_entries(path, parts, rev, until)]
+        hand_ins = [replace(one, among=among) for one in _take_entries(path, parts, rev, until)]
     elif rev or (path.is_dir() and _is_repository(path)):
-        taken = [_take_repository(path, parts, rev, until(readable(place.name)))]
+        hand_ins = [_take_repository(path, parts, rev, until(readable(place.name)))]
     elif path.is_file():
-        taken = list(_take_file(path, parts, is_one=bool(owners), is_alone=True))
+        hand_ins = list(_take_file(path, parts, is_one=bool(owners), is_alone=True))
     else:
-        taken = [Taken(take_folder(path, parts=parts))]
-    for submission in taken:
+        hand_ins = [HandIn(take_folder(path, parts=parts))]
+    for submission in hand_ins:
         yield _with_upload_hash(_with_owners(submission, place.name, owners), path)
 
 
@@ -157,19 +157,19 @@ def _is_class_at(path: Path, rev: str) -> bool:
     return not rev or any(map(_is_repository, _entries(_class_in(path))))
 
 
-def _with_upload_hash(taken: Taken, argument: Path) -> Taken:
-    """If `taken` is refused or untidy, returns it with a hash of its files. Otherwise returns it unchanged.
+def _with_upload_hash(hand_in: HandIn, argument: Path) -> HandIn:
+    """If `hand_in` is refused or untidy, returns it with a hash of its files. Otherwise returns it unchanged.
 
     `argument` is the path from the command line: either the submission itself, or the class that contains it.
     """
-    if isinstance(taken.result, Submission) and not taken.result.found_in:
-        return taken
-    place, entry = (Path(taken.among), taken.handed_in) if taken.among else (argument, "")
+    if isinstance(hand_in.result, Submission) and not hand_in.result.found_in:
+        return hand_in
+    place, entry = (Path(hand_in.among), hand_in.handed_in) if hand_in.among else (argument, "")
     try:
         content = apart(lambda: upload_hash(_class_in(place) if entry and place.is_dir() else place, entry))
     except Refused:
-        return taken
-    return replace(taken, result=replace(taken.result, content=content))
+        return hand_in
+    return replace(hand_in, result=replace(hand_in.result, content=content))
 
 
 def _is_class_folder(path: Path) -> bool:
@@ -191,7 +191,7 @@ def _class_in(folder: Path) -> Path:
     return _class_in(inner) if is_download([entry.name for entry in _entries(inner)], inner.name) else folder
 
 
-def _take_entries(path: Path, parts: Collection[str], rev: str, until: Deadlines) -> Iterator[Taken]:
+def _take_entries(path: Path, parts: Collection[str], rev: str, until: Deadlines) -> Iterator[HandIn]:
     folder = _class_in(path)
     owners = _owners([entry.name for entry in _entries(folder)], folder.resolve().name, folder)
     entries = [entry for entry in _entries(folder) if _may_be_submitted(entry) or entry.name in owners]
@@ -205,7 +205,7 @@ def _take_entries(path: Path, parts: Collection[str], rev: str, until: Deadlines
             yield _with_owners(submission, entry.name, owners)
 
 
-def _take_entry(entry: Path, parts: Collection[str], rev: str, until: Deadlines, *, has_owner: bool) -> list[Taken]:
+def _take_entry(entry: Path, parts: Collection[str], rev: str, until: Deadlines, *, has_owner: bool) -> list[HandIn]:
     """Reads one entry of a class's folder. `has_owner` says whether a course system has named the entry's author."""
     if entry.is_symlink():
         return [_refusal(entry.name, "it is a symbolic link")]
@@ -214,7 +214,7 @@ def _take_entry(entry: Path, parts: Collection[str], rev: str, until: Deadlines,
     if rev:
         return [_refusal(entry.name, f"it is not a git repository, so it has no commit {rev}")]
     if entry.is_dir():
-        return [Taken(take_folder(entry, parts=parts))]
+        return [HandIn(take_folder(entry, parts=parts))]
     return list(_take_file(entry, parts, is_one=has_owner, is_alone=False))
 
 
@@ -279,20 +279,20 @@ def _may_be_submitted(entry: Path) -> bool:
     return entry.is_symlink() or entry.is_dir() or is_archive(entry) or _is_loose(entry.name)
 
 
-def _with_owners(taken: Taken, name: str, owners: Mapping[str, tuple[Owner, ...]]) -> Taken:
-    """Returns `taken` with `handed_in` set to `name`, and with the owners that `owners` has for that name.
+def _with_owners(hand_in: HandIn, name: str, owners: Mapping[str, tuple[Owner, ...]]) -> HandIn:
+    """Returns `hand_in` with `handed_in` set to `name`, and with the owners that `owners` has for that name.
 
     A submission that was found in a class's folder or archive has both already, and is returned unchanged.
     """
-    if taken.among:
-        return taken
-    return replace(taken, handed_in=readable(name), owners=owners.get(name, ()))
+    if hand_in.among:
+        return hand_in
+    return replace(hand_in, handed_in=readable(name), owners=owners.get(name, ()))
 
 
 # ------------------------------------------------------------------ files
 
 
-def _take_file(path: Path, parts: Collection[str], *, is_one: bool, is_alone: bool) -> Iterator[Taken]:
+def _take_file(path: Path, parts: Collection[str], *, is_one: bool, is_alone: bool) -> Iterator[HandIn]:
     """Reads a file that was handed in. Yields one result, or one per student if the file is a class's archive.
 
     Args:
@@ -301,12 +301,12 @@ def _take_file(path: Path, parts: Collection[str], *, is_one: bool, is_alone: bo
             a course system's download.
     """
     if is_one or (_is_loose(path.name) and not is_archive(path)):
-        yield Taken(take_file(path, parts))
+        yield HandIn(take_file(path, parts))
     else:
         yield from _take_archive(path, parts, only_downloads=not is_alone)
 
 
-def _take_archive(path: Path, parts: Collection[str], *, only_downloads: bool) -> Iterator[Taken]:
+def _take_archive(path: Path, parts: Collection[str], *, only_downloads: bool) -> Iterator[HandIn]:
     """Reads an archive of one submission or of many."""
     name = plain_name(path.name)
 
@@ -326,14 +326,14 @@ def _take_archive(path: Path, parts: Collection[str], *, only_downloads: bool) -
 
     data = in_child(look)
     if "students" not in data:
-        yield Taken(take_file(path, parts)) if "is_one" in data else _taken(name, data)
+        yield HandIn(take_file(path, parts)) if "is_one" in data else _hand_in_of(name, data)
         return
     students = data["students"]
     owners = _owners([entry for entry, _, _ in students], data["folder"], path)
     for entry, found, archives in students:
         if entry in owners or archives or "loose" not in found or _is_loose(entry):
-            taken = _take_from_archive(path, entry, found, archives, parts, only_downloads=only_downloads)
-            yield replace(_with_owners(taken, entry, owners), among=str(path))
+            hand_in = _take_from_archive(path, entry, found, archives, parts, only_downloads=only_downloads)
+            yield replace(_with_owners(hand_in, entry, owners), among=str(path))
 
 
 def _is_loose(name: str) -> bool:
@@ -357,7 +357,7 @@ def _passed_over_in(path: Path) -> list[str]:
 
 def _take_from_archive(
     path: Path, name: str, data: dict[str, Any], archives: list[bytes], parts: Collection[str], *, only_downloads: bool
-) -> Taken:
+) -> HandIn:
     """Returns the submission in the entry `name` of the class's archive at `path`.
 
     If the entry has no package at its top or one folder down, it is searched in processes of its own.
@@ -373,10 +373,10 @@ def _take_from_archive(
 
     whole = partial(archive_source, path, is_class=True)
     if "nothing" in data:
-        return Taken(take_archives(name, whole, archives, parts, entry))
+        return HandIn(take_archives(name, whole, archives, parts, entry))
     if archives and "loose" in data:
-        return Taken(take_archives(plain_name(name), whole, archives, parts, None))
-    return Taken(take_loose(name, entry, parts)) if "loose" in data else _taken(name, data)
+        return HandIn(take_archives(plain_name(name), whole, archives, parts, None))
+    return HandIn(take_loose(name, entry, parts)) if "loose" in data else _hand_in_of(name, data)
 
 
 # ------------------------------------------------------------------ folders and repositories
@@ -389,50 +389,50 @@ def _is_repository(path: Path) -> bool:
         return True  # it is refused when it is read
 
 
-def _take_repository(path: Path, parts: Collection[str], rev: str, until: float | None) -> Taken:
+def _take_repository(path: Path, parts: Collection[str], rev: str, until: float | None) -> HandIn:
     def source() -> GitSource:
         folder = git_folder(path)
         if folder is None:
             raise UsageError(f"{path}@{rev} names a revision, but {path} is not a git repository")
         return GitSource(folder, rev or "HEAD", until)
 
-    taken = _taken(path.resolve().name.removesuffix(".git"), read_work(source, parts))
+    hand_in = _hand_in_of(path.resolve().name.removesuffix(".git"), read_work(source, parts))
     if rev in ("", "HEAD"):
-        taken = _note_other_branches(taken, path, parts)
+        hand_in = _note_other_branches(hand_in, path, parts)
     if not rev and until is None and (path / ".git").is_dir():
-        return _refuse_uncommitted(taken, take_folder(path, parts=parts))
-    return taken
+        return _refuse_uncommitted(hand_in, take_folder(path, parts=parts))
+    return hand_in
 
 
-def _note_other_branches(taken: Taken, path: Path, parts: Collection[str]) -> Taken:
-    """Adds a note to `taken` if the repository at `path` has work on branches that are not checked out."""
+def _note_other_branches(hand_in: HandIn, path: Path, parts: Collection[str]) -> HandIn:
+    """Adds a note to `hand_in` if the repository at `path` has work on branches that are not checked out."""
     packages = {package for part in parts for package in packages_of(part)} or PACKAGES
     found = in_child(lambda: {"branches": GitSource(git_folder(path) or path).branches_with_work(packages)})
     if not found.get("branches"):
-        return taken
+        return hand_in
     note = one_line(
         f"only the checked-out branch is graded, but there is unmerged work on {some(found['branches'])}; to grade a "
         "branch, give `tester grade` the repository as PATH@BRANCH"
     )
-    result = taken.result
+    result = hand_in.result
     if isinstance(result, Refusal):
-        return replace(taken, result=replace(result, reason=f"{result.reason}; {note}"))
-    return replace(taken, result=replace(result, notes=(*result.notes, note)))
+        return replace(hand_in, result=replace(result, reason=f"{result.reason}; {note}"))
+    return replace(hand_in, result=replace(result, notes=(*result.notes, note)))
 
 
-def _refuse_uncommitted(taken: Taken, beside: Submission | Refusal) -> Taken:
-    """Returns a refusal if the working tree differs from the commit in `taken`, because either may be the work.
+def _refuse_uncommitted(hand_in: HandIn, beside: Submission | Refusal) -> HandIn:
+    """Returns a refusal if the working tree differs from the commit in `hand_in`, because either may be the work.
 
     `beside` is the result of reading the working tree.
     """
-    result = taken.result
+    result = hand_in.result
     if isinstance(result, Refusal) or not (paths := differing_files(_with_lf(result), _with_lf(beside))):
-        return taken
+        return hand_in
     reason = one_line(
         f"{paths[0]} in the folder differs from the last commit; to grade the files, remove the folder .git; to grade "
         "the commit, give `tester grade` the repository as PATH@HEAD"
     )
-    return replace(taken, result=Refusal(result.name, reason, result.original))
+    return replace(hand_in, result=Refusal(result.name, reason, result.original))
 
 
 def _with_lf(work: Submission | Refusal) -> Submission | Refusal:
@@ -445,9 +445,9 @@ def _with_lf(work: Submission | Refusal) -> Submission | Refusal:
 # ------------------------------------------------------------------ reading one submission
 
 
-def _taken(name: str, data: dict[str, Any]) -> Taken:
-    return Taken(result_of(name, data), data.get("committed_at"))
+def _hand_in_of(name: str, data: dict[str, Any]) -> HandIn:
+    return HandIn(result_of(name, data), data.get("committed_at"))
 
 
-def _refusal(name: str, reason: str) -> Taken:
-    return _taken(name, {"refused": reason})
+def _refusal(name: str, reason: str) -> HandIn:
+    return _hand_in_of(name, {"refused": reason})

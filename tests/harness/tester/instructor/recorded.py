@@ -7,14 +7,14 @@ from dataclasses import replace
 from tester.course.submission.submission import Submission
 from tester.instructor.roster.authors import by_author
 from tester.instructor.roster.class_input import ClassInput
-from tester.instructor.roster.facts import Facts
 from tester.instructor.roster.matching import Matcher
 from tester.instructor.roster.read_class import record_download
+from tester.instructor.roster.semester_records import SemesterRecords
 
 
 def recorded(course, taken, facts=None, **options):
     """The submissions with their days of lateness; and the warnings. `options` are those of the command."""
-    facts, part = facts or Facts(), course.parts[0]
+    facts, part = facts or SemesterRecords(), course.parts[0]
     download, said = record_download(facts, taken, ClassInput(**options), course, lambda digest: ())
     found = []
     for key, each in download.items():
@@ -35,7 +35,7 @@ def by_commit(course, taken):
 
 def of_students(taken, names=None):
     """The submissions under the keys and names of their students."""
-    facts = Facts()
+    facts = SemesterRecords()
     download = by_author(Matcher(facts, ["2A"], names), taken)
     titles = facts.roster.titles()
     return [replace(it, result=replace(it.result, original=titles.get(key, ""))) for key, it in download.items()]

@@ -20,8 +20,8 @@ from tester.course.grading.jobs_and_outcomes import Job, Outcome
 from tester.course.submission.submission import Refusal, Submission
 from tester.course.submission.submission_names import safe_name
 from tester.engine.status import Status
-from tester.instructor.roster.facts import Facts
 from tester.instructor.roster.migrate import open_store
+from tester.instructor.roster.semester_records import SemesterRecords
 from tests.harness.conftest import ROOT
 from tests.harness.courses import rules_from
 from tests.harness.tester.instructor.recorded import recorded
@@ -258,7 +258,7 @@ def test_a_student_keeps_earlier_results_under_a_new_name(tmp_path):
     with Store(tmp_path) as store:
         store.begin([Submission(safe_name(file), "d", {}, original=file)], [], parts=["2A"], suite="s", seeds="x")
     with open_store(tmp_path) as store:
-        facts = Facts.load(store)
+        facts = SemesterRecords.load(store)
     for part, names in (("2B", None), ("2C", tmp_path / "names.csv")):
         recorded(rules_from({}, [part]), hand_ins([file]), facts, names_file=names)
     assert {facts.roster.titles()[key]: [*its] for key, its in facts.work.items()} == {

@@ -13,7 +13,7 @@ from labrpc.errors import UsageError
 from tester.course.settings.course_rules import Rules
 from tester.course.settings.days_late import depends_on_zone
 from tester.course.submission.submission import Submission
-from tester.instructor.roster.downloads.one_for_each_student import Taken
+from tester.instructor.roster.downloads.one_for_each_student import HandIn
 from tests.harness.courses import rules_from
 from tests.harness.tester.instructor.recorded import by_commit
 
@@ -25,7 +25,7 @@ def course(text: str) -> Rules:
 
 
 def days(rules: Rules, at: str) -> float:
-    committed = Taken(Submission("ann", "d", {}), datetime.datetime.fromisoformat(at).timestamp())
+    committed = HandIn(Submission("ann", "d", {}), datetime.datetime.fromisoformat(at).timestamp())
     [found], _ = by_commit(rules, [committed])
     assert isinstance(found.result, Submission)
     return found.result.days_late

@@ -26,7 +26,7 @@ from tester.course.settings.seeds import HiddenSeeds, PublicSeeds, read_secret, 
 from tester.course.submission.read_submission import digest_of
 from tester.course.submission.submission import Refusal, Submission
 from tester.engine.graded import graded_tests
-from tester.instructor.roster.downloads.one_for_each_student import Taken
+from tester.instructor.roster.downloads.one_for_each_student import HandIn
 from tester.instructor.roster.downloads.read_download import take_all
 from tests.harness.courses import rules_from, rules_in
 from tests.harness.tester.course.a_class import ROOT
@@ -210,11 +210,11 @@ def test_the_whole_grace_is_free_and_a_second_more_is_not(hours):
     assert late.taken(Fraction(100), days_in(hours * 3600 + 1)) == 10 * (hours // 24 + 1)
 
 
-def taken(name: str, committed_at: float | None = None) -> Taken:
-    return Taken(Submission(name, "d", {}), committed_at)
+def taken(name: str, committed_at: float | None = None) -> HandIn:
+    return HandIn(Submission(name, "d", {}), committed_at)
 
 
-def days_of(found: Sequence[Taken]) -> dict[str, float]:
+def days_of(found: Sequence[HandIn]) -> dict[str, float]:
     return {each.original: each.result.days_late for each in found if isinstance(each.result, Submission)}
 
 
@@ -263,7 +263,7 @@ def test_a_due_date_that_is_still_to_come_is_doubted(tmp_path, monkeypatch):
 
 def test_commits_say_who_is_late():
     due = course("due = 1970-01-02T00:00:00Z", parts=["2A"])
-    found, strange = by_commit(due, [taken("ann", 2.25 * 86400), taken("bob"), Taken(Refusal("c", "no"))])
+    found, strange = by_commit(due, [taken("ann", 2.25 * 86400), taken("bob"), HandIn(Refusal("c", "no"))])
     assert days_of(found) == {"ann": 1.25, "bob": 0.0}
     assert strange == ["bob is not a git repository and has no commit date, so it counts as on time"]
 

@@ -9,7 +9,7 @@ from tester.course.settings.course_file import load_course
 from tester.course.settings.run_counts import FULL_RUNS, run_count
 from tester.course.settings.runs_sentence import runs_sentence
 from tester.instructor.release.handout_headers import with_headers
-from tester.instructor.roster.facts import stored_course
+from tester.instructor.roster.semester_records import stored_course
 from tests.harness.courses import rules_in
 from tests.harness.tester.instructor.roster.quick_commands import File, QuickCourse, stand_ins
 

@@ -19,8 +19,8 @@ from tester.course.grading.allowances import Allowance
 from tester.instructor.gradebook.command import Filled, fill
 from tester.instructor.results.student_page import failure_folder
 from tester.instructor.results.write_results import write
-from tester.instructor.roster.facts import Facts
 from tester.instructor.roster.migrate import open_store
+from tester.instructor.roster.semester_records import SemesterRecords
 from tests.harness.tester.instructor.gradebook.test_gradebook import CANVAS, COURSE, graded, read
 from tests.harness.verdicts import golden
 
@@ -167,7 +167,7 @@ def test_the_summary_adds_up_to_the_grade_and_replaces_only_an_earlier_summary(t
     )
     grades = prepared(tmp_path, book, {"Ann": "", "Bob": ""})
     with open_store(grades) as store:
-        facts = Facts.load(store)
+        facts = SemesterRecords.load(store)
         facts.exceptions = {"s1": {"2A": Allowance(adjustment=Decimal(2), reasons=("<b>",))}}
         facts.save(store)
     found = fill(tmp_path / "book.csv", grades=grades, parts=["2A"], most=60, with_comments=True)

@@ -19,7 +19,7 @@ from tester.course.update.changes import Release
 from tester.course.update.marker import Marker
 from tester.instructor.release import given_raft
 from tester.instructor.release.given_raft import announce_raft, with_raft_if_due
-from tester.instructor.roster.facts import Facts
+from tester.instructor.roster.semester_records import SemesterRecords
 from tests.harness.tester.course.handed_in import make_folder
 
 pytestmark = pytest.mark.slow
@@ -93,7 +93,7 @@ def test_an_extension_still_counts_after_its_file_is_deleted(set_time):
     COURSE.write_text(RULES)
     Path("grades").mkdir()
     with Store(Path("grades")) as store:
-        Facts(exceptions={"ann": {"2B": Allowance(extension=5)}}).save(store)
+        SemesterRecords(exceptions={"ann": {"2B": Allowance(extension=5)}}).save(store)
     set_time("14 12:00")
     assert "after 2030-10-15 12:00" in announced()
 

@@ -32,7 +32,7 @@ def in_a_course(tmp_path, monkeypatch):
 
 @pytest.fixture
 def without_runs(monkeypatch):
-    monkeypatch.setattr(grade, "_do", lambda *_: None)
+    monkeypatch.setattr(grade, "_make_missing_runs", lambda *_: None)
 
 
 def graded(*arguments: str, part: str = "2A") -> str:

@@ -39,7 +39,7 @@ from tester.instructor.platforms.owner import Owner
 from tester.instructor.results import write_results
 from tester.instructor.roster import changed_tests, read_class, todays_rules
 from tester.instructor.roster.downloads.download_names import owners_in
-from tester.instructor.roster.downloads.one_for_each_student import Taken, one_for_each_student
+from tester.instructor.roster.downloads.one_for_each_student import HandIn, one_for_each_student
 from tester.instructor.similar.similar_code import FlaggedPairs
 from tester.parts import PACKAGES
 
@@ -71,7 +71,7 @@ def stand_ins() -> Iterator[None]:
         patch.setattr(course_rules, "withheld_tests", dict)
         patch.setattr(grades_database, "_connect", _connect)
         patch.setattr(grading_options, "suite_digest", lambda: "suite")
-        patch.setattr(grade, "_do", _run)
+        patch.setattr(grade, "_make_missing_runs", _run)
         patch.setattr(grade, "InputWatch", object)
         for name in ("_why_not_sandboxed", "points_table", "similar_line"):
             patch.setattr(grade, name, lambda *_: "")
@@ -168,7 +168,7 @@ def _connect(path: Path) -> sqlite3.Connection:
     return database
 
 
-def _taken(files: Sequence[File], download: str) -> list[Taken]:
+def _taken(files: Sequence[File], download: str) -> list[HandIn]:
     owners, read = owners_in([each.name for each in files], download), []
     for each in files:
         code = {f"{package}/work.py": f"{each.points} {each.version}".encode() for package in PACKAGES}
@@ -178,7 +178,7 @@ def _taken(files: Sequence[File], download: str) -> list[Taken]:
         if each.points is None:
             work = Refusal(name, "it is damaged", original, content=f"upload {each.version}")
         its = each.owners or ((owners[each.name],) if each.name in owners else ())
-        read.append(Taken(work, among=download, handed_in=each.name, owners=its))
+        read.append(HandIn(work, among=download, handed_in=each.name, owners=its))
     return sorted(one_for_each_student(read), key=lambda each: each.result.name)
 
 

@@ -10,7 +10,7 @@ from tester.clusters.about import Topics
 from tester.course.grading.grades_database import Store
 from tester.course.settings import course_rules
 from tester.instructor.roster import changed_tests
-from tester.instructor.roster.facts import stored_course
+from tester.instructor.roster.semester_records import stored_course
 from tester.judge.scope import Scope
 from tests.harness.tester.instructor.roster.quick_commands import File
 

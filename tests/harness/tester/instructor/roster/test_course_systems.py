@@ -11,8 +11,8 @@ from labrpc.errors import UsageError
 from tester.course.grading.grades_database import Store
 from tester.instructor.gradebook.command import fill
 from tester.instructor.results.class_page import class_page
-from tester.instructor.roster.facts import Facts, stored_course
 from tester.instructor.roster.points import derive, missing_students
+from tester.instructor.roster.semester_records import SemesterRecords, stored_course
 from tests.harness.tester.instructor.roster import quick_commands
 from tests.harness.tester.instructor.roster.quick_commands import PARTIAL, File
 from tests.harness.verdicts import golden_error
@@ -32,7 +32,7 @@ def canvas_list(**fields) -> str:
 
 def page_of(course) -> str:
     with Store(course.folder / "grades") as store:
-        facts = Facts.load(store)
+        facts = SemesterRecords.load(store)
         points = derive(facts, stored_course(store), store.outcomes)
     return class_page([*points.scores.values()], points.refusals, "", missing_students(facts, ["2A"])).decode()
 

@@ -21,8 +21,8 @@ from tester.course.submission.submission import Submission
 from tester.instructor.autograders.gradescope_run import _secret_of_students
 from tester.instructor.results.write_results import write
 from tester.instructor.roster.exceptions_list import read_exceptions
-from tester.instructor.roster.facts import Facts
 from tester.instructor.roster.points import derive
+from tester.instructor.roster.semester_records import SemesterRecords
 from tests.harness.courses import rules_from
 from tests.harness.tester.course.a_class import GIT
 from tests.harness.tester.course.handed_in import make_folder
@@ -64,7 +64,9 @@ def work(days: dict[str, float], digest: str = "") -> list[Submission]:
 def exceptions(tmp_path, course, text: str | bytes, names=("ann", "bob")):
     path = tmp_path / "exceptions.csv"
     path.write_bytes(text if isinstance(text, bytes) else (HEAD + text).encode())
-    recorded(replace(course, late=LateRule()), hand_ins(list(names)), facts := Facts())  # so no list is needed
+    recorded(
+        replace(course, late=LateRule()), hand_ins(list(names)), facts := SemesterRecords()
+    )  # so no list is needed
     return read_exceptions(path, course, facts)
 
 
@@ -145,7 +147,7 @@ def test_points_by_hand_count_for_a_refused_submission(tmp_path, monkeypatch):
 
 
 def test_stored_exceptions_follow_a_student_who_is_renamed(tmp_path, course):
-    recorded(course, hand_ins(["ann_1_2_lab.zip"]), facts := Facts())
+    recorded(course, hand_ins(["ann_1_2_lab.zip"]), facts := SemesterRecords())
     facts.exceptions = {"ann": {"2A": Allowance(2)}}
     (tmp_path / "names.csv").write_text("name,student\nann_1_2_lab.zip,Ann Lee\n")
     recorded(course, hand_ins(["ann_1_2_lab.zip"]), facts, names_file=tmp_path / "names.csv")

@@ -16,9 +16,9 @@ from tester.course.settings.arrival import Arrival
 from tester.instructor.gradebook import feedback, upload, written_grades
 from tester.instructor.platforms import moodle
 from tester.instructor.roster import exceptions_list, read_class
-from tester.instructor.roster.facts import Facts
 from tester.instructor.roster.matching import Matcher
 from tester.instructor.roster.repairs import Repairs
+from tester.instructor.roster.semester_records import SemesterRecords
 from tester.instructor.roster.todays_rules import CourseFile
 from tests.harness.tester.instructor.roster.checked_term import Mismatch
 from tests.harness.tester.instructor.roster.course_systems import SYSTEMS
@@ -67,7 +67,7 @@ def a_student_is_a_name(patch: pytest.MonkeyPatch) -> None:
 def a_team_means_its_latest_members(patch: pytest.MonkeyPatch) -> None:
     names = exceptions_list._Names
 
-    def of_latest(facts: Facts, part: str) -> object:
+    def of_latest(facts: SemesterRecords, part: str) -> object:
         return names(facts, max(facts.roster.teams) if part in facts.roster.teams else part)
 
     patch.setattr(exceptions_list, "_Names", of_latest)

@@ -16,9 +16,9 @@ from tester.course.submission.submission_names import safe_name
 from tester.instructor.platforms.owner import Owner
 from tester.instructor.roster import lateness
 from tester.instructor.roster.downloads.download_names import owners_in
-from tester.instructor.roster.downloads.one_for_each_student import Taken, one_for_each_student
+from tester.instructor.roster.downloads.one_for_each_student import HandIn, one_for_each_student
 from tester.instructor.roster.downloads.students_in_list import read_names
-from tester.instructor.roster.facts import Facts
+from tester.instructor.roster.semester_records import SemesterRecords
 from tests.harness.courses import rules_from
 from tests.harness.tester.instructor.recorded import by_file, recorded
 from tests.harness.verdicts import golden, golden_error
@@ -27,11 +27,11 @@ DUE = "due = 2026-10-01T23:59:00+02:00\n"
 CLASS = ["jdoe", "asmith", "Zoë Müller"]
 
 
-def hand_ins(names: Sequence[str], folder: str = "") -> list[Taken]:
+def hand_ins(names: Sequence[str], folder: str = "") -> list[HandIn]:
     """Submissions that were handed in under these names."""
     owners = owners_in(names, folder)
     read = [
-        Taken(
+        HandIn(
             Submission(safe_name(name), name, {}, original=name),
             handed_in=name,
             owners=(owners[name],) if name in owners else (),
@@ -201,7 +201,7 @@ def test_an_empty_cell_counts_as_on_time_with_a_warning(tmp_path):
 def test_a_list_may_name_those_who_were_graded_before(tmp_path, days_before, warnings):
     (tmp_path / "late.csv").write_text("name,days_late\njdoe,1\nasmith.zip,2\n")
     (tmp_path / "before.csv").write_text(f"name,days_late\nasmith,{days_before}\n")
-    by_file(tmp_path / "before.csv", rules_from({}), hand_ins(["asmith"]), before := Facts())
+    by_file(tmp_path / "before.csv", rules_from({}), hand_ins(["asmith"]), before := SemesterRecords())
     found, said = by_file(tmp_path / "late.csv", rules_from({}), hand_ins(["jdoe"]), before)
     assert isinstance(found[0].result, Submission)
     assert found[0].result.days_late == 1
@@ -293,7 +293,7 @@ def test_a_team_is_as_late_as_its_members_and_an_extension_counts_for_all(tmp_pa
 def test_namesakes_are_told_apart_by_what_else_the_list_says(tmp_path):
     owners = [Owner("Bo Li", "Gradescope", mail, also=(mail, "")) for mail in ("b1@x.edu", "b2@x.edu")]
     two = [
-        Taken(Submission(f"s{n}", "d", {}, original="Bo Li"), handed_in=f"submission_{n}", owners=(owner,))
+        HandIn(Submission(f"s{n}", "d", {}, original="Bo Li"), handed_in=f"submission_{n}", owners=(owner,))
         for n, owner in enumerate(owners)
     ]
     lines = "Name,SID,Email,Submission ID,Lateness (H:M:S)\nBo Li,,b1@x.edu,7,24:00:00\nBo Li,,b2@x.edu,8,00:00:00\n"
@@ -399,7 +399,7 @@ def test_a_list_gives_hand_ins_the_names_of_students(tmp_path):
 
 
 def test_a_second_of_one_name_is_forgotten_with_the_next_grading():
-    facts = Facts()
+    facts = SemesterRecords()
     for count in (3, 1):
         recorded(rules_from({}), hand_ins(["ann"] * count), facts)
         assert len(facts.work) == count

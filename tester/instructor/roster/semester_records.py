@@ -1,4 +1,4 @@
-"""Holds what is stored about a term, except the results of runs. Each command computes the points from these facts."""
+"""Holds what is stored about a semester, except the results of runs. Each command computes the points from it."""
 
 from __future__ import annotations
 
@@ -45,8 +45,10 @@ class Shown(msgspec.Struct, frozen=True):
 
 
 @dataclass
-class Facts:
-    """The stored state of a term. `work`, `exceptions`, `shown` and `replaced` are indexed by roster key, then by part.
+class SemesterRecords:
+    """The stored state of a semester.
+
+    `work`, `exceptions`, `shown` and `replaced` are indexed by roster key, then by part.
 
     Attributes:
         replaced: the fingerprints of the student's uploads that a repair by the instructor has replaced. They keep such
@@ -68,8 +70,8 @@ class Facts:
 
     @classmethod
     @collection_paused()
-    def load(cls, store: Store) -> Facts:
-        facts = cls(
+    def load(cls, store: Store) -> SemesterRecords:
+        records = cls(
             roster=msgspec.json.decode(store.fact("roster", "{}"), type=Roster),
             exceptions=msgspec.json.decode(store.fact("exceptions", "{}"), type=Exceptions),
             shown=msgspec.json.decode(store.fact("shown", "{}"), type=dict[str, dict[str, Shown]]),
@@ -78,8 +80,8 @@ class Facts:
             scales=msgspec.json.decode(store.fact("scales", "[]"), type=list[Scale]),
         )
         for work in store.handed_in():
-            facts.put(work.name, work, work.parts)
-        return facts
+            records.put(work.name, work, work.parts)
+        return records
 
     def save(self, store: Store) -> None:
         with store.transaction():
@@ -119,7 +121,7 @@ class Facts:
         self.scales = sorted([*others, scale], key=lambda other: other.parts)
 
     def check_uncontested(self) -> None:
-        """Raises `UsageError` if a student still has two submissions for a part. Call it before saving the facts."""
+        """Raises `UsageError` if a student still has two submissions for a part. Call it before saving the records."""
         for (_, part), both in sorted(self.contested.items()):
             raise UsageError(
                 f"{both}; first grade {part} again with only the submission that should count, and with the same "
