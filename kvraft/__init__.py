@@ -9,12 +9,11 @@
     rsm.py                part 3B: RSM, which uses Raft to replicate any state machine
     replicated_server.py  parts 4A and 4B: a server that replicates the store with an RSM
 
-Read them in this order. These folders are not part of the lab:
+Read them in this order. They may import `raft` and `labrpc`, but not the tester or these two folders, which are not
+part of the lab:
 
-    service/    the store as a gRPC service on real nodes
+    service/    the store as a gRPC service on real nodes, with the command `kvraft`
     load/       a load generator for the service
-    bench/      `kvraft bench`, which measures with it
-    scenarios/  `kvraft scenario`: a cluster of the service under faults, with a verdict
 """
 
 from kvraft.clerk import Clerk

@@ -5,6 +5,22 @@
     persister.save(...) --bytes-->   a disk that a crash may cut short
     time.sleep(...)     -------->    virtual time: it costs nothing
 
+The simulator imports no other package of this project. Each of its layers may import only the layers below it, and two
+folders in one row do not import each other:
+
+    fork_server_main.py     the process from which the hosts' child processes are forked
+    analysis/               records a run, detects data races, and stops a host in the debugger
+    virtual/, real/         the clock and the hosts in virtual time, with the scheduler; the same in real time
+    hosts/                  what both kinds of host share: the API for servers, and the loading of their code
+    compiler/               inserts preemption points into the code under test
+    machine/                what the code under test takes for Python and Linux
+    sandbox/, simulation/   confines a child process; the coordinator and the network
+    storage/                disks and files
+    sharding.py             the shards and configurations of part 5
+    wire/                   the encoding of messages, and the journal
+    base/                   verdicts, host names and seeded random streams
+    errors.py               the exceptions
+
 Server code imports only these names from here:
 """
 

@@ -8,6 +8,8 @@ storage.py      what the lab gives a worker: the shared files, and the types of 
 messages.py     what workers and the coordinator say to each other
 coordinator.py  hands out tasks
 worker.py       does them
+
+Of this project's packages, MapReduce may import only `labrpc`.
 """
 
 from mapreduce.coordinator import Coordinator

@@ -8,6 +8,8 @@
     raft.py         Raft: roles, elections, replication, persistence, compaction
 
 Read them in this order.
+
+Of this project's packages, Raft may import only `labrpc`.
 """
 
 from raft.log import Log

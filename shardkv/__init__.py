@@ -13,6 +13,8 @@
     controller.py   changes the configuration
 
 Read them in this order.
+
+The sharded store may import `kvraft`, `raft` and `labrpc`, but not `txnkv` or the tester.
 """
 
 from shardkv.clerk import ShardClerk

@@ -13,6 +13,8 @@
     clerk.py        the client, which coordinates
 
 Read them in this order.
+
+The transactions may import `shardkv`, `kvraft`, `raft` and `labrpc`, but not the tester.
 """
 
 from txnkv.clerk import TxnClerk

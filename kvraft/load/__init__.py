@@ -1,19 +1,14 @@
 """A load generator for clusters of the service, and its results.
 
-from kvraft.load import Load, run
+    from kvraft.load import Load, run
 
-result = run(Load(clients=50, read_share=0.5, seconds=10), ["a:7000", "b:7000", "c:7000"])
-result.throughput, result.kinds["put"].times.percentile(99)
+    result = run(Load(clients=50, read_share=0.5, seconds=10), ["a:7000", "b:7000", "c:7000"])
+    result.throughput, result.kinds["put"].times.percentile(99)
 
-run ──load, addresses──> worker processes ──operations──> the nodes
-    <──each second───── (counts, times, records)
+`runner.py` starts worker processes, whose clients send the operations that a `Load` describes. The workers report their
+counts and times each second, and the runner merges them into a `Result`.
 
-load.py       Load: which operations are sent, how often and for how long
-result.py     Result: counts and times; Second; Recorded: a single operation
-clients.py    the clients of one process, on one event loop
-worker.py     a worker process, which runs some of the clients
-frames.py     the messages between `run` and the workers
-runner.py     run: starts the workers, and merges their results
+It may import the rest of `kvraft`, including the service's client, but not the tester.
 """
 
 from kvraft.load.load import Load

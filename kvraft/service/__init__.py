@@ -3,19 +3,20 @@
     Client --gRPC--> Server --> Node: batches --> EventRaft --> LogStore (fsync)
                                       answers <-- Store <-- committed entries
 
-    consensus/    Raft on an event loop, and its log on the disk
-    node/         Node: batches operations, applies what is committed, answers gets, takes snapshots
-    net/          gRPC: links to the peers, and the server for peers and clients
-    client/       Client for threads, AsyncClient for an event loop
-    metrics/      the Prometheus metrics of a node
-    process/      kvraft serve, cluster, get, put, watch, status: processes, signals, exit codes
+The service runs the same Raft code that students read, because `EventRaft` extends `Raft`. A `Node` does not need gRPC,
+and runs on any `Transport`. Each layer may import only the layers below it:
 
-    kvraft.proto          the messages of clients and nodes; kvraft_pb2*.py are generated from it
-    client_metrics.py     the Prometheus metrics of a client
-    metrics_endpoint.py   the metrics over HTTP
+    cli.py                 the command `kvraft`
+    bench/, scenarios/     measure a cluster, and test one under faults; neither imports the other
+    process/               the other commands, with their processes, signals and exit codes
+    metrics_endpoint.py    serves metrics over HTTP
+    metrics/               the Prometheus metrics of a node
+    net/, client/          gRPC between the nodes and for clients; the client library, with client_metrics.py
+    node/                  batches operations, applies what is committed, answers gets, takes snapshots
+    consensus/             Raft on an event loop, and its log on the disk
+    kvraft_pb2*.py         generated from kvraft.proto; grpc_environment.py is in this layer too
 
-The docstring of each package lists its files. The service runs the same Raft code that students read: `EventRaft`
-extends `Raft`. A `Node` does not need gRPC, and runs on any `Transport`.
+The service may also import the rest of `kvraft`, `raft` and `labrpc`. Only `scenarios/` imports from the tester.
 """
 
 import importlib

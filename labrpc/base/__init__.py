@@ -1,1 +1,4 @@
-"""Basics that all parts of the simulator share, such as verdicts, host names and seeded random streams."""
+"""Basics that all parts of the simulator share, such as verdicts, host names and seeded random streams.
+
+Within `labrpc`, this folder may import only `errors`.
+"""

@@ -1,7 +1,10 @@
-"""Compiles and loads the code under test, for both virtual and real hosts.
+"""Compiles the code under test once for a whole run, for both virtual and real hosts.
 
-bundle.py      compiles it once, with preemption points from instrument.py and calls from watched_names.py
-coverage.py    adds probes to it, if a search needs to know which branches have run
-loader.py      executes it anew for each incarnation of a server
-stdlib/        gives it its own sys, os, io, …; allowed_modules.py lists what else it may import
+    the solution's files --outline.py--> AST passes --bundle.py--> one bundle, which each host executes at its boot
+
+Start with `bundle.py`, and with `instrument.py`, the pass that inserts the preemption points. `output_only.py` finds
+the statements that only print, and so take no virtual time. The other passes add calls for coverage, for the race
+detector, for recordings, and for watching the variables of the Raft paper's Figure 2.
+
+Within `labrpc`, this folder may import only the layers from `machine` down.
 """

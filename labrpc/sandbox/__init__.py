@@ -20,4 +20,6 @@ If the kernel refuses to create namespaces, a child may not open any file. Three
 
 The supervisor checks everything that a child sends; see `labrpc.virtual.untrusted_child`. docs/sandbox.md lists the
 threats and the defences against them.
+
+Within `labrpc`, this folder may import only the layers from `storage` down.
 """

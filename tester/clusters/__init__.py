@@ -9,5 +9,7 @@
 
 `cluster.py` has what all clusters share. Each `*_cluster.py` adds the servers and the rules of one part, except for
 `own_cluster.py`, which runs the servers of another project with the help of `own/`. A storm chooses its faults at
-random, whereas a situation follows a script. `subjects/` checks that the events that a test is about have happened.
+random, whereas a situation follows a script. `about/` checks that the events that a test is about have happened.
+
+Within `tester`, this folder may import only the layers from `judge`, `histories` and `load` down.
 """

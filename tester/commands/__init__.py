@@ -1,1 +1,12 @@
-"""Commands that run a test many times or step by step: dialogues, hunt, shrink, replay and play."""
+"""The commands with which a student examines a solution or a failure.
+
+    hunt/, shrink.py       find a failing run, and reduce it to the faults that it needs
+    replay/, saved_runs/   repeat a run under the debugger, and show the runs that were saved
+    dialogues/             tests one Raft server by playing its peers
+    play/, scenario/       drive a cluster by hand, or put it under load and faults
+    check_history.py       checks a recorded history for linearizability
+
+A command that needs a test starts pytest, and most of them load the `plugin.py` of their own folder into it.
+
+Within `tester`, this folder may import only the layers from `plugin` down.
+"""

@@ -5,4 +5,6 @@
     clerks' results, moves of shards, a job's output --> their rules --------------+
 
 The rules look at messages and applied commands. They never call a running server. docs/rules.md lists them.
+
+Within `tester`, this folder may import only the layers from `trace`, `porcupine` and `programs` down.
 """

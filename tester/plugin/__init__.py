@@ -10,8 +10,10 @@
 Run k (from 0) of a test has seed S + k, where S is --seed. Test ids carry the run's number, never the seed, so that
 editors and xdist collect the same ids each time.
 
-The hooks are in `session`, `fixtures` and `running`. `tester replay` also loads `replay`, and
-`tester hunt` and `tester play` load `hunt` and `play`.
+The hooks are in `session`, `fixtures` and `running`. Commands such as `tester hunt` add plugins of their own, which are
+in `tester.commands`.
+
+Within `tester`, this folder may import only the layers from `course` down.
 """
 
 import pytest

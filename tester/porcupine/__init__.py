@@ -1,19 +1,11 @@
-"""Checks whether a history of concurrent operations is linearizable. The library does not depend on this project.
+"""Checks whether a history of concurrent operations is linearizable.
 
-    history --> validate_history --> partitions --> the model's own decision: decide_versioned, decide_register, …
-     (Operations or Events)          (one per key)  |  if it has none, or cannot decide:
-                                                    +-> wing_gong_search   the textbook search, first and then in turns
-                                                    +-> unknown_outcomes   if operations never returned; alternates with
-                                                    +-> stage_search       the general search
-                                                          |  operation_timeline, open_operations: the open operations
-                                                          |  explored_configurations, lookahead: pruning
-                                                          |  build_linearization: the order that was found
-                                                          v
-     CheckResult, LinearizationInfo  <-- explain            ready_models: stores and registers
-     (orders that anybody can verify, or why there is none) model:        how to write your own
-                                      |                     sets, queues, counters, …: more models
-                                      +--> contradiction: a few answers that cannot all be right
-                                      +--> visualize, page/: one HTML page
+    history --checker.py--> partitions, one for each key --> the model's own decision, if it has one (models/)
+                                                             otherwise a search (search/)
+                                                                 |
+    one HTML page <--visualize.py-- evidence/ <------------------+   an order, or the reason why there is none
+
+`model.py` says how to write a model of your own.
 
 One client writes to a register, and another one then still reads the old value:
 
@@ -26,6 +18,9 @@ One client writes to a register, and another one then still reads the old value:
     <CheckResult.ILLEGAL: 'illegal'>
 
 `check_operations_verbose` also explains the verdict. Without a timeout, the result is never UNKNOWN.
+
+The layers are, from the top: `checker` and `visualize`; `models` and `search`; `evidence`; and the other modules. The
+library imports nothing else from this project, except that `visualize` builds its page with `tester.base.pages`.
 """
 
 from tester.porcupine.checker import check_events, check_events_verbose, check_operations, check_operations_verbose

@@ -6,8 +6,13 @@ A report starts from the *evidence*: the verdict, the journal, and a recording o
              --subjects/--> the key, lock, shard or file that went wrong -----+
              --clues/-----> earlier events that look wrong -------------------+--causes/--> the calls and lines to show
                                                                                                 |
-    the terminal, the page <--timeline/-- the few events to draw <--story/----------------------+
+    the terminal, the page <--drawings/-- the few events to draw <--story/----------------------+
 
-`failures/` runs these steps in `report.py`, saves the result, and provides the commands that read it again. Nothing
-here decides a verdict. If one step raises an error, `omissions.py` leaves out its section, and the rest is printed.
+`compose/` runs these steps, and `saved/` stores the result. Nothing here decides a verdict. If one step raises an
+error, `omissions.py` leaves out its section, and the rest is printed.
+
+The layers are, from the top: `saved`, `compose`, `drawings`, `story`, `causes`, `subjects`, `clues`, `case`, `state`,
+and the other modules.
+
+Within `tester`, this folder may import only the layers from `engine` down.
 """

@@ -5,4 +5,6 @@
     report.py    the progress, the table at the end, and the comparison of two results
 
 `kvraft.load` generates the load.
+
+Within `kvraft.service`, this folder may import only the layers from `process` down.
 """

@@ -5,4 +5,6 @@
                                                                  findings.py --> race.py: one for each missing lock
 
 The detector drops old records to bound its cost. That may hide a race, but never causes a false report.
+
+This folder may import no other folder of `labrpc.analysis`.
 """

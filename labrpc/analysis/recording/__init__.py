@@ -13,4 +13,6 @@ state_copies.py    copies the fields for those comparisons
 child_recorder.py  records in a child process, which runs child.py and returns its recording through transfer.py
 
 Recording takes no virtual time, so the run stays the same. Runs that do not record have none of these calls.
+
+Within `labrpc.analysis`, this folder may import only `races`.
 """

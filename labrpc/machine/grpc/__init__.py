@@ -15,6 +15,8 @@ aio_channels.py, aio_servers.py   the same for `grpc.aio`
 
 The code in this package needs no locks, because the host switches threads in it only where a thread waits.
 
+This folder may import the rest of `labrpc.machine`, and the layers below that package.
+
 These are the smaller differences from native gRPC:
 
 - In errors that gRPC itself reports, the text of `details()` and `debug_error_string()` may differ. Illegal characters

@@ -1,5 +1,7 @@
 """Lets the hosts of a project import installed libraries.
 
+This folder may import the rest of `labrpc.machine`, and the layers below that package.
+
 These details of a host's environment are not in the manual:
 
 - Each host has its own `sys.path`, which begins with the folder of its script.

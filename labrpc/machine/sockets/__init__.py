@@ -11,6 +11,8 @@ without a result and without blocking, that poll waits for up to 10 ms. So outsi
 is not reported as a spin. As on Linux, closing with unread data resets the peer, and `shutdown` ends another thread's
 `recv`, `accept`, `connect` or `select` while `close` does not.
 
+This folder may import the rest of `labrpc.machine`, and the layers below that package.
+
 Differences from Linux, besides those in the manual:
 
 - `SOCK_SEQPACKET`, urgent data and ancillary data raise `OSError`.

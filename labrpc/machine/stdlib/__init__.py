@@ -3,6 +3,8 @@
     import sys --Loader--> overlay("sys", host, modules): a new module for this host
 
 Each host gets its own copy, so what server code sets on a module affects no other host.
+
+This folder may import the rest of `labrpc.machine`, and the layers below that package.
 """
 
 from __future__ import annotations

@@ -5,6 +5,8 @@
 
 This package has the modules that depend on time, threads or randomness. `labrpc.machine.stdlib` has the modules that
 virtual and real hosts share. `labrpc.machine.allowed_modules` lists the modules that server code may import at all.
+
+This folder may import the rest of `labrpc.machine`, and the layers below that package.
 """
 
 from __future__ import annotations

@@ -12,6 +12,8 @@ Files, pipes, sockets and the standard streams share one table of descriptors. A
 threads go on. `cluster.shutdown` detaches the files before it calls `kill()`. Timelines show changes under the topics
 `file write` and `file sync`, which are not in the journal's hash.
 
+This folder may import the rest of `labrpc.storage`, and the layers below that package.
+
 Differences from Linux, besides those in the manual:
 
 - A server may have 509 open files. Holes in files use space. A full disk cuts a write short; the next raises `ENOSPC`.

@@ -1,4 +1,4 @@
-"""The toolkit from which all HTML pages are built. It is independent of their content, and needs no other package.
+"""The toolkit from which all HTML pages are built. It is independent of their content.
 
     texts --markup: tag, filled--> body --+--document: static_page--> base.css, the page's styles ------> one file
                                           +--document: chart_page---> also chart.css, scripts, data ----> one file
@@ -13,4 +13,6 @@ A page is a single file that loads nothing. The scripts of a chart page form one
     labels.js       places the chart's texts, so that no two overlap
     chart_input.js  pointer, wheel, pinch and keys
     operations.js   bars of operations, and their linearization points
+
+This folder imports nothing else from this project.
 """

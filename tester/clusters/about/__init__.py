@@ -8,6 +8,8 @@
 
 Subjects keep a solution from passing by omitting a feature. Without them, a Raft that never sends snapshots could pass
 the test above, while a Raft that sends them with a bug would fail.
+
+This folder may import the rest of `tester.clusters`, and the layers below that package.
 """
 
 from tester.clusters.about.of_raft import (

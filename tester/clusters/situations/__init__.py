@@ -16,4 +16,6 @@ that the script does not work on that design.
     votes.py, logs.py, commits.py, snapshots.py, races.py      the scripts for Raft
     answers.py, installs.py       the scripts for answers that change nothing, and for snapshots out of order
     submits.py, service_races.py  the scripts for the services
+
+This folder may import the rest of `tester.clusters`, and the layers below that package.
 """

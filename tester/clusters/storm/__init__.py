@@ -11,6 +11,8 @@
 
 During the storm only safety is judged. Each step is one recorded decision, and its random choices do not depend on
 other steps. So a shrunk run can omit any step.
+
+This folder may import the rest of `tester.clusters`, and the layers below that package.
 """
 
 from tester.clusters.storm.adversary import CLIENTS_BEAR, Storm

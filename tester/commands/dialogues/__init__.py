@@ -5,4 +5,6 @@ a short run --learning--> habits, forms
 seed --> script --> dialogue: peers <--lone_server--> the code under test
                                |
                              model --> a verdict --search--> a shrunk script --> report
+
+This folder may import the rest of `tester.commands`, and the layers below that package.
 """

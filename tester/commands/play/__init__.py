@@ -1,10 +1,10 @@
 """`tester play`: a cluster that is driven by hand, in the simulator and under the judge.
 
-    page/ --requests--> server.py --> session.py --steps--> story.py --> the cluster
+    page/ --requests--> server.py --> session.py --steps--> tester.engine.plays --> the cluster
                                           |--> view.py: what the timeline's scripts draw, with live_states.py
                                           '--> saved_test.py: the steps as a pytest test
 
-opening.py  begins a story: with a new cluster, or inside a test
-scenes.py   stories for a lecture
-command.py  the command line
+`command.py` begins with a new cluster, and `plugin.py` inside the run of a test. `scenes.py` has steps for a lecture.
+
+This folder may import the rest of `tester.commands`, and the layers below that package.
 """

@@ -1,7 +1,7 @@
 """The command `tester export`: writes a run's journal in a format that other programs read.
 
 journal --jsonl--> export_jsonl: one line an event
-        --perfetto--> RunTrace --> timeline/perfetto: slices, counters and arrows, for ui.perfetto.dev
+        --perfetto--> RunTrace --> drawings/perfetto: slices, counters and arrows, for ui.perfetto.dev
 """
 
 from __future__ import annotations

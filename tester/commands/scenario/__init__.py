@@ -1,9 +1,11 @@
 """`tester scenario`: runs a student's store, or their bare Raft, under load and faults.
 
-command.py ──settings.py──> pytest ──> tests/scenario.py ──> stage.py: the cluster, faults.py and clients.py
-                               │                                │
-                  tester.commands.scenario.plugin ──> viewer.py <────────┘
+    command.py ──settings.py──> pytest ──> tests/scenario.py ──> stage.py: the cluster, faults.py and clients.py
+                                   │                                │
+                               plugin.py ──> viewer.py <────────────┘
                                                 └──> the screen, metrics.py, summary.py and page.py
 
 A scenario is an ungraded test whose settings are in its name, so it is reported, replayed and shrunk like any other.
+
+This folder may import the rest of `tester.commands`, and the layers below that package.
 """

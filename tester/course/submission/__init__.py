@@ -1,1 +1,4 @@
-"""Reads one untrusted submission, and chooses its graded files."""
+"""Reads one untrusted submission, and chooses its graded files.
+
+Within `tester.course`, this folder may import only `settings` and `commands`.
+"""

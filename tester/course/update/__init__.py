@@ -6,4 +6,6 @@
                                         changed_tests.py -----------+--report.py--> terminal
 
 A file that the student has not touched since the release is replaced. The student's edits stay, or are backed up.
+
+Within `tester.course`, this folder may import only the layers from `grading` down.
 """

@@ -1,1 +1,6 @@
-"""To be described."""
+"""Drives a cluster by single steps, for `tester play` and for the tests that it saves.
+
+`story.py` defines the steps, and `opening.py` provides the cluster: a new one, or that of a running test.
+
+This folder may import the rest of `tester.engine`, and the layers below that package.
+"""

@@ -4,4 +4,6 @@
 
 The call that breaks a rule is often correct, and only uses a value that an earlier call has spoiled (writers.py). The
 graph cannot show code that is missing, so `comparisons/` looks for evidence of that.
+
+Within `tester.report`, this folder may import only the layers from `subjects` down.
 """

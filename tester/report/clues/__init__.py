@@ -8,4 +8,6 @@ has arrived may still be waiting for a lock. So a clue says what a server sent o
 
 Clues are shown only for a failed run. A solution may have several mistakes and harmless oddities, so the verdict
 chooses among them; see relevance.py.
+
+Within `tester.report`, this folder may import only the layers from `case` down.
 """

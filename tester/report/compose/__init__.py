@@ -1,5 +1,7 @@
-"""Reports failing runs, saves them, and finds them again.
+"""Puts the report of a failed run together, and renders it as text or as a page.
 
-`evidence` turns a run and its error into a verdict, a report, a timeline page and a history. `folder` saves these in
-.raftlab/failures/TEST-seed-N/. `find_run` locates a saved run for the commands that show it.
+`evidence.py` reads the verdict and the trace from the journal, and `second_run.py` repeats the run with a recording.
+`report.py` turns both into a `Report`, which `short_report.py`, `report_text.py` and `report_page.py` render.
+
+Within `tester.report`, this folder may import only the layers from `drawings` down.
 """

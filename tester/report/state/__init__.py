@@ -5,4 +5,6 @@
 
 Only what a server itself sends, returns or applies can confirm a field. What it receives proves nothing, because its
 code may be wrong. A value that is in doubt is left out, and no verdict depends on anything here.
+
+Within `tester.report`, this folder may import only `topics`, `omissions` and `culprit`.
 """

@@ -8,4 +8,6 @@ of all senders:
     verdict --choice.py--> its kind --+--> Subject.table()   the picture
 
 subject.py has the mechanism. Each other module describes one kind of subject. All of them read only the journal.
+
+Within `tester.report`, this folder may import only the layers from `clues` down.
 """

@@ -10,4 +10,6 @@ Tracing executed statements back from the failure cannot find such a mistake, be
     relevance.py       decides whether wrong state concerns the verdict's servers, and precedes the failure
     differences.py     finds where two copies of a field differ
     source_facts.py    analyses the source for how it uses fields, and for what each thread does
+
+This folder may import the rest of `tester.report.causes`, and the layers below that package.
 """
