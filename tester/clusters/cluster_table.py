@@ -1,4 +1,7 @@
-"""The kinds of clusters that a graded test can request as an argument. pytest's fixtures are generated from them."""
+"""The kinds of clusters that a graded test can request as an argument. pytest's fixtures are generated from them.
+
+To add a kind, list its subclass of `Cluster` here, and its fixture in `raftlab.used_fixtures`.
+"""
 
 from __future__ import annotations
 

@@ -6,7 +6,7 @@
     play/, scenario/       drive a cluster by hand, or put it under load and faults
     check_history.py       checks a recorded history for linearizability
 
-A command that needs a test starts pytest, and most of them load the `plugin.py` of their own folder into it.
+A folder with a `plugin.py` starts pytest, and loads that plugin into it to get at the run of a test.
 
 Within `tester`, this folder may import only the layers from `plugin` down.
 """

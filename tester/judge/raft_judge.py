@@ -3,6 +3,21 @@
     journal --RaftTrace--> elections, saved_first, log_matching, up_to_date, following, commitment, … --> a verdict
 
 If the code under test uses messages other than the paper's, the rules that read those messages do not apply to it.
+
+To add a safety rule, imitate the short module `up_to_date`:
+
+1. Declare a `Rule` at the top level of a module of the judge. `part=` says from which part on the rule costs points,
+   and `observes=` names the events that a verdict rests on. Add the rule's name to `TOPICS` in `tester.report.topics`,
+   which decides what its reports show.
+2. Check the rule in a subclass of `Check`. Override a hook of `TraceListener`, such as `on_vote`, and call `self.fail`
+   when you see a violation. Set `reads_logs = True` if the check uses `self.logs`. List the rule's exemptions in the
+   method's docstring.
+3. Add a new class to `_checks` below, or it will never be called. The order matters, because the first check that
+   fails gives the verdict.
+4. If a violation need not cause a wrong result, declare the rule with `shows="risk"`, and name it in the `@about` of
+   one or two graded tests, where it then costs all the points. At least one of them must be in the rule's own part.
+   List such a rule in `tester.report.causes.earlier_risks`, so that reports can connect it with a later failure.
+5. If a graded test names the rule, export it from `tester.testing`.
 """
 
 from __future__ import annotations

@@ -5,6 +5,19 @@
 
 The journal stores a fault's detail as text, and only `Fault.parse` reads that text. A kind that is not declared here
 is still shown: at its instant, with its kind and detail as they are.
+
+To add a fault:
+
+1. Give `labrpc.simulation.network.Network` methods that start and end it. Start the fault only if `events.happens`
+   returns true, so that the shrinker can leave it out. Both methods must call `_notify`, which records the event.
+2. A fault that drops or delays some messages takes effect in `Network.send`. One that closes whole links belongs in
+   `_closed`, `_changed` and `heal`, and its methods call `_changed` instead of `_notify`. Take any random choice from a
+   new named stream, so that existing runs stay the same.
+3. Declare a `Fault` in `FAULTS` below. `blocks=` says which links it closes, `ended_by=` names the events that end it,
+   and `has_hosts=True` says that its detail begins with a host or a link. For timelines, give either a sentence in
+   `shown=`, or a `note=` and an `end=` for the host's lane. The story of a failure omits a fault that closes no link,
+   unless you set `is_always_told=True`.
+4. To let storms use the fault, continue in `tester.clusters.storm.faults`.
 """
 
 from __future__ import annotations

@@ -2,6 +2,9 @@
 
 Each fault is a generator. It injects the fault, yields a number of seconds to wait (once or several times), and undoes
 the fault when it ends or is closed. The fault is therefore undone however the run ends.
+
+To add a fault, put its generator into `FAULTS`, and list it among the faults of nodes or of links in
+`tester.load.plans`.
 """
 
 from __future__ import annotations

@@ -8,6 +8,8 @@ who acts, holds messages back, and silences the leader once the damage is done. 
 Each script states its *aims*, the events without which it has tested nothing. A missed aim costs no points. It tells us
 that the script does not work on that design.
 
+To add a script, write a function with `@situation`, state its aims with `Stage.aim`, and name it in a test's `@about`.
+
     situation.py, stage.py        run a script, and provide its moves
     witness.py                    records what the servers have answered, for the aims
     pre_votes.py                  recognizes the messages of a pre-vote

@@ -3,6 +3,10 @@
     FAULTS[name](blow) --> (a description of the fault, a callback that begins it)
 
 Each fault function makes all its random choices up front. It changes nothing until its callback is called.
+
+To add a fault, append its function to `FAULTS`. A test selects it by passing its name to `Storm.rage` in `faults=`. If
+the fault distorts a host's timing, also list it in `UPSET_TIMERS`. Leave `DEFAULT_FAULTS` and the tables in `mix.py`
+alone, because they determine the graded runs.
 """
 
 from __future__ import annotations

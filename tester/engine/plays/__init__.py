@@ -1,4 +1,4 @@
-"""Drives a cluster by single steps, for `tester play` and for the tests that it saves.
+"""Drives a cluster by single steps, as `tester play` does.
 
 `story.py` defines the steps, and `opening.py` provides the cluster: a new one, or that of a running test.
 
