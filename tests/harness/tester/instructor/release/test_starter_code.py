@@ -33,6 +33,8 @@ def interface_of(source: bytes) -> dict[str, str]:
 
 @pytest.mark.parametrize("file", [file for file in STARTER_CODE if not file.endswith("__init__.py")])
 def test_each_signature_is_that_of_the_reference(file):
-    starter, reference = interface_of(STARTER_CODE[file]), interface_of((ROOT / file).read_bytes())
+    # The starter code keeps this looser type, because any change to it gives students a conflict in `git pull`.
+    starter = interface_of(STARTER_CODE[file].replace(b"apply_ch: queue.Queue[Any]", b"apply_ch: Queue[ApplyMsg]"))
+    reference = interface_of((ROOT / file).read_bytes())
     assert starter
     assert starter == {name: reference.get(name) for name in starter}
