@@ -21,7 +21,7 @@ COURSE_FILE = "course.toml"
 SUBMISSIONS, RESULTS = "{part}/submissions", "grades"
 """The default paths of a course."""
 
-DATABASE, REPLAYED, _SOURCES = "grades.sqlite", "replayed", "graded-folders.json"
+DATABASE, REPLAYED, SOURCES = "grades.sqlite", "replayed", "graded-folders.json"
 """Names in a results folder: its database, the folder of unpacked work, and the list that `note_sources` writes."""
 
 _MOST_BYTES = 1 << 20
@@ -37,14 +37,19 @@ def is_handed_in(path: Path) -> bool:
     if _HAS_GRADER and path.name.lower().endswith(ARCHIVES) and os.path.isfile(path):
         return True
     forms = Path(os.path.abspath(path)), Path(os.path.realpath(path))  # a submission may be a link to elsewhere
-    return any(form.is_relative_to(place) for place in places_around(*forms, Path.cwd()) for form in forms)
+    # A course never counts as handed in by its own file, so the files in `path` need not be read.
+    folders = (folder for folder in _folders_around(*forms, Path.cwd()) if not folder.is_relative_to(forms[1]))
+    return any(form.is_relative_to(place) for folder in folders for place in places_named_in(folder) for form in forms)
 
 
 def places_around(*paths: Path) -> Iterator[Path]:
     """Yields `places_named_in` each of these absolute paths and each folder above them, the outermost first."""
-    folders = (folder for path in paths for folder in (*reversed(path.parents), path))
-    for folder in dict.fromkeys(folders):
+    for folder in _folders_around(*paths):
         yield from places_named_in(folder)
+
+
+def _folders_around(*paths: Path) -> Iterable[Path]:
+    return dict.fromkeys(folder for path in paths for folder in (*reversed(path.parents), path))
 
 
 def places_named_in(folder: Path) -> Iterator[Path]:
@@ -69,7 +74,7 @@ def note_sources(results: Path, sources: Iterable[Path]) -> None:
     real_results = results.resolve()
     folders = {*_sources_of(real_results), *(source.resolve() for source in sources)}
     paths = sorted(os.path.relpath(folder, real_results) for folder in folders)
-    (results / _SOURCES).write_text(json.dumps(paths, indent=2) + "\n", encoding="ascii")
+    (results / SOURCES).write_text(json.dumps(paths, indent=2) + "\n", encoding="ascii")
 
 
 def as_toml(text: str) -> str:
@@ -79,7 +84,7 @@ def as_toml(text: str) -> str:
 
 def _sources_of(results: Path) -> list[Path]:
     with contextlib.suppress(OSError, ValueError, TypeError, RecursionError):
-        return [Path(os.path.realpath(results / path)) for path in json.loads(_content(results / _SOURCES))]
+        return [Path(os.path.realpath(results / path)) for path in json.loads(_content(results / SOURCES))]
     return []
 
 

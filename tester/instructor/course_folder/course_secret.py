@@ -15,6 +15,7 @@ from pathlib import Path
 from rich.console import Console
 
 from labrpc.errors import UsageError
+from raftlab.handed_in import REPLAYED, SOURCES
 from raftlab.labs import MARKER
 from tester.base.course_parts import FILE
 from tester.base.material import is_packed
@@ -35,7 +36,7 @@ The folder is deleted after the grading, so its name must not clash with a folde
 """
 _RESULTS = (
     "grades*.sqlite*", "grades.lock", f"{PASSED_RUNS}*", "class.csv", "class.xlsx", "class.json", "students.csv",
-    "index.html", "made.json", "made.log", "submissions", "results-json", "kept-edits", WORK,
+    "index.html", "made.json", "made.log", "submissions", "results-json", "kept-edits", REPLAYED, SOURCES, WORK,
 )  # fmt: skip
 """What git must ignore in --out. That folder may also have files of the user's, so `*` would be too much."""
 _OUTPUTS = ("autograder.zip", "[0-9][A-Z]/upload.*", "[0-9][A-Z]/upload-before*")
