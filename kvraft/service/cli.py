@@ -37,21 +37,16 @@ def kvraft(
     """
 
 
-def _app_without_commands() -> typer.Typer:
-    app = typer.Typer(
-        name="kvraft", cls=PlainFlagsGroup, add_completion=False, pretty_exceptions_enable=False, no_args_is_help=True
-    )
-    app.callback()(kvraft)
-    return app
-
-
 def make_app(first_argument: str = "") -> typer.Typer:
     """Builds the Typer app. To start faster, it imports only one command's module if `first_argument` names one.
 
     Raises:
         ImportError: the packages of the service are not installed.
     """
-    app = _app_without_commands()
+    app = typer.Typer(
+        name="kvraft", cls=PlainFlagsGroup, add_completion=False, pretty_exceptions_enable=False, no_args_is_help=True
+    )
+    app.callback()(kvraft)
     wants_all = first_argument not in (*_NODE_COMMANDS, *_ADMIN_COMMANDS, "bench", "scenario")
     if wants_all or first_argument in _NODE_COMMANDS:
         from kvraft.service.process import commands
@@ -92,18 +87,15 @@ def _open_closed_streams() -> None:
     os.close(descriptor)
 
 
-def main() -> None:
-    """Runs `kvraft`. Exit codes: 0 done; 1 the service failed or refused; 2 misuse; 3 not done (see `put --help`)."""
-    if sys.argv[1:] == ["--version"]:  # works without the packages of the service
-        _app_without_commands()()
+def prepare() -> typer.Typer:
+    """Sets up this process for the command that its arguments name, and returns the app that runs it.
+
+    Raises:
+        ImportError: the packages of the service are not installed.
+    """
     _open_closed_streams()
     os.environ.update(grpc_environment())
     _allow_many_connections()
     if isinstance(sys.stdout, io.TextIOWrapper):
         sys.stdout.reconfigure(errors="replace")  # help and tables, on a terminal without UTF-8
-    try:
-        app = make_app(*sys.argv[1:2])
-    except ImportError as error:
-        typer.echo(f"kvraft: {error}; the service needs more packages: pip install 'raftlab[service]'", err=True)
-        raise SystemExit(2) from None
-    app()
+    return make_app(*sys.argv[1:2])

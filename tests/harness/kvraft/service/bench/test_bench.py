@@ -98,7 +98,7 @@ def test_a_cluster_of_its_own(tmp_path):
 def under_way(tmp_path: Path, *arguments: str) -> Iterator[subprocess.Popen[str]]:
     """Runs `kvraft bench`, with the nodes' data in `tmp_path`, and waits until the nodes run."""
     # Under nohup, SIGHUP is ignored in the tests and in all processes that they start.
-    program = "import signal, kvraft.service.cli\nsignal.signal(signal.SIGHUP, signal.SIG_DFL)\nkvraft.cli.main()"
+    program = "import signal, kvraft.__main__\nsignal.signal(signal.SIGHUP, signal.SIG_DFL)\nkvraft.__main__.main()"
     command = [sys.executable, "-c", program, "bench", *QUICK, *arguments, "--data", str(tmp_path / "data")]
     pipe = subprocess.PIPE
     with subprocess.Popen(command, stdout=pipe, stderr=pipe, text=True, env=environment(), cwd=ROOT) as process:

@@ -56,7 +56,7 @@ def start(tmp_path, unused_address, patient_clients):
             command = [
                 sys.executable,
                 "-c",
-                f"{prelude}\nfrom kvraft.service.cli import main\nmain()",
+                f"{prelude}\nfrom kvraft.__main__ import main\nmain()",
                 "serve",
                 "--id",
                 "0",
