@@ -27,7 +27,7 @@ SECTIONS = {
     "Raft: logs": ("tester.judge.log_matching", "tester.judge.following", "tester.judge.up_to_date"),
     "Raft: committing and applying": ("tester.judge.commitment", "tester.judge.applied_commands"),
     "Raft: persistence": ("tester.judge.saved_first", "tester.judge.recoverable"),
-    "Raft: progress": ("tester.judge.progress", "tester.judge.convergence", "tester.clusters.storm.calm"),
+    "Raft: progress": ("tester.judge.progress", "tester.judge.convergence", "tester.judge.floods"),
     "Raft: rules that only dialogues check": ("tester.commands.dialogues.model",),
     "Clerks and key/value stores": (
         "tester.clusters.clerks",
@@ -35,7 +35,7 @@ SECTIONS = {
         "tester.judge.linearizability",
     ),
     "Shards": ("tester.judge.shard_rules",),
-    "Rules that individual tests check": ("tester.clusters.about", "tester.judge.graded_rules"),
+    "Rules that individual tests check": ("tester.clusters.about.subject", "tester.judge.graded_rules"),
     "Other failures": ("labrpc.base.verdict", "tester.course.grading.run_jobs", "tester.judge.old_verdicts"),
 }
 """Heading -> the modules that declare its rules."""

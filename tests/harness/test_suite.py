@@ -115,7 +115,7 @@ def test_make_test_runs_a_graded_test_of_each_part():
         ("tester/instructor/results", "tests/harness/tester/instructor/results"),
         ("./tester/instructor/results/", "tests/harness/tester/instructor/results"),
         ("tester/instructor/results/write_results.py", "tests/harness/tester/instructor/results"),
-        ("tester/report/causes", "tests/harness/tester/report"),
+        ("tester/report/drawings/pictures", "tests/harness/tester/report/drawings"),
         ("tester/course/grading", "tests/harness/tester/instructor/roster/test_exceptions.py"),
         ("shardkv", "tests/labs/test_5a_shards.py"),
     ],

@@ -37,8 +37,8 @@ _ELSEWHERE = {
     "CHANGELOG.md": ["harness/docs"],
     "CONTRIBUTING.md": ["harness/docs"],
     "README.md": ["harness/docs"],
-    "tests/correct": ["harness/tester/instructor/test_correct_designs.py"],
-    "tests/mutants": ["harness/tester/instructor/test_planted_changes.py", "harness/tools/test_mutants.py"],
+    "tests/correct": ["harness/tester/instructor/samples/test_correct_designs.py"],
+    "tests/mutants": ["harness/tester/instructor/samples/test_planted_changes.py", "harness/tools/test_mutants.py"],
     "tests/safe_changes": ["harness/tester/judge/test_safe_changes.py"],
     "tests/tools": ["harness/tools"],
 }

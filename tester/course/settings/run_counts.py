@@ -35,7 +35,7 @@ _NEED_FEW_RUNS = frozenset(
         "test_transfers_while_shards_move",
     }
 )
-"""The tests whose first run may miss a mutant that no other test catches; see benchmarks/run_counts.py."""
+"""The tests whose first run may miss a mutant that no other test catches."""
 
 _MEASURED = "tuned-1"
 """The table that lists the tests whose runs we have measured on mutants."""

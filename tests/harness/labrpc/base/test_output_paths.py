@@ -73,7 +73,7 @@ NOT_MADE = {
     "kvraft backup --data", "kvraft bench compare new", "kvraft bench compare old", "kvraft put --file",
     "kvraft restore file", "kvraft scenario --upgrade-from", "tester check folder", "tester check-history file",
     "tester classroom50 tree", "tester github tree", "tester gradebook gradebook",
-    "tester restore lab", "tester update folder",
+    "tester replay --results", "tester restore lab", "tester update folder",
 }  # fmt: skip
 """These, and the options of `READ_ANYWHERE` in any command, name something that must exist."""
 

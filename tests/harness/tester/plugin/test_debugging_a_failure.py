@@ -57,7 +57,7 @@ def session(pytester):
         ("tester.report.compose.report_sections.diagram_lines", "the sequence diagram", FIRST_CALL),
         ("tester.report.compose.report_sections.code_lines", "the code that led to the failure", "What happened"),
         ("tester.report.compose.report.picture_of", "the picture", FIRST_CALL),
-        ("tester.report.saved.folder.report_page", "timeline.html", FIRST_CALL),
+        ("tester.report.compose.report_page.report_page", "timeline.html", FIRST_CALL),
         ("tester.plugin.report.short_report", "an explanation", "fails with seed 1"),
     ],
 )

@@ -236,8 +236,8 @@ def test_each_line_that_the_search_tolerates_is_still_in_a_solution(manifest):
         ("kvraft/clerk.py", "    # one message may be lost on the way to a leader that is well"),
         (
             "README.md",
-            "Note: Seconds without a leader until a server stands for election, drawn anew each time (§5.2). "
-            "Several heartbeats fit in",
+            "Note: Seconds without a leader until a server starts an election, chosen at random from this range each "
+            "time (§5.2).",
         ),
         ("Makefile", 'self.holder = f"{random.getrandbits(64):016x}"'),
     ],

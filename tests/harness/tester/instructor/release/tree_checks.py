@@ -124,7 +124,8 @@ def missing_modules(tree: Mapping[str, bytes]) -> list[str]:
         if not name.endswith(".py") or not _may_import_others(content.decode("utf-8"), modules):
             continue
         for number, module in _imported_modules(ast.parse(content, name)):
-            if module.partition(".")[0] in _PACKAGES and module not in modules:
+            is_guarded = (name, module) == ("tester/cli.py", "tester.instructor")  # only where that folder exists
+            if module.partition(".")[0] in _PACKAGES and module not in modules and not is_guarded:
                 found.append(f"{name}:{number} imports {module}, which is not in the lab")
     return found
 

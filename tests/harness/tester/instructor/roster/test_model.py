@@ -65,12 +65,12 @@ def a_student_is_a_name(patch: pytest.MonkeyPatch) -> None:
 
 
 def a_team_means_its_latest_members(patch: pytest.MonkeyPatch) -> None:
-    names = exceptions_list._Names
+    names = exceptions_list.NamesInPart
 
     def of_latest(facts: SemesterRecords, part: str) -> object:
         return names(facts, max(facts.roster.teams) if part in facts.roster.teams else part)
 
-    patch.setattr(exceptions_list, "_Names", of_latest)
+    patch.setattr(exceptions_list, "NamesInPart", of_latest)
 
 
 def lateness_is_stored_in_days(patch: pytest.MonkeyPatch) -> None:

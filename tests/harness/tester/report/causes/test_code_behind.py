@@ -9,6 +9,7 @@ import shutil
 import pytest
 from typer.testing import CliRunner
 
+from labrpc.analysis.recording.child_recorder import ChildRecorder
 from labrpc.errors import UsageError
 from tester.base.shell_words import folded
 from tester.cli import app
@@ -26,7 +27,7 @@ from tester.report.saved import folder
 from tester.report.saved.folder import write_run
 from tests.harness.conftest import ROOT
 from tests.harness.pages import settle
-from tests.harness.report_reading import code_section, flattened
+from tests.harness.report_reading import flattened
 from tests.harness.solutions import plant_mutant
 
 pytestmark = pytest.mark.slow
@@ -67,10 +68,10 @@ def test_a_lost_put_is_followed_back_to_the_install_that_lacked_it(failed, tmp_p
     assert "{}" in [row.outcome for link in installs for row in link.lines if "shard.entries =" in row.text]
 
 
-def test_code_in_another_process_is_not_run_in_this_one(failed):
+def test_code_in_another_process_is_also_recorded_in_another_process(failed):
     evidence = failed("double-vote", "test_many_elections", [2], servers="processes")
-    assert evidence.recorder is None
-    assert not code_section(report_text(Report.of(evidence), place=""))
+    assert isinstance(evidence.recorder, ChildRecorder)
+    assert "request_vote" in report_text(Report.of(evidence), place="")
 
 
 def test_a_narrow_terminal_gets_whole_words_and_a_command_that_still_works(failed):
