@@ -81,7 +81,7 @@ def recall_shown(records: SemesterRecords, store: Store) -> list[str]:
                 warnings.append(
                     f"{plain(score.original)}: the total is now {shown(score.total)} points, but class.json had "
                     f"{shown(old)}; this version of raftlab corrects how rounding, penalties and slip days are "
-                    "computed (see the changelog)"
+                    "computed"
                 )
     return warnings
 
