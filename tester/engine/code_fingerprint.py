@@ -39,7 +39,7 @@ def with_tests(*entries: str, with_data: bool = True) -> str:
 
 
 def file_of_tests(file: Path) -> str:
-    """Returns the hash of one file of graded tests, as 0.6.0 stored it. Such files do not import each other."""
+    """Returns the hash of one file of tests, as older gradings store it. Such files do not import each other."""
     return _digest([(file.name, file)], with_line_ends=True)
 
 

@@ -10,7 +10,7 @@ points. These are the facts:
 
     risk                        what has come of the risk: "harmless", "harmful", "unfinished" or "subject"
     earlier_rule, earlier_text  the risk's rule and sentence, if the verdict is that of the repetition
-    harm                        the repetition's sentence, if `risk` is "harmful". Up to version 0.7.0, the verdict was
+    harm                        the repetition's sentence, if `risk` is "harmful". In older results, the verdict is
                                 always that of the risk, so this fact is all that is known about the repetition.
 """
 
@@ -160,6 +160,6 @@ def cost_sentence(verdict: Verdict | None, risk_cost: float) -> str:
         )
     if outcome == _SUBJECT:
         return "the run earns nothing, because it violates the rule that this test exists to check"
-    if outcome == _HARMFUL and not earlier_rule(verdict):  # stored by version 0.7.0, with the verdict of the risk
+    if outcome == _HARMFUL and not earlier_rule(verdict):  # an older result, with the verdict of the risk
         return f"the run earns nothing, because it also fails later: {verdict.facts.get('harm')}"
     return ""

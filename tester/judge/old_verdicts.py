@@ -1,6 +1,6 @@
-"""Parses the verdicts in files of earlier releases, which stored only the sentence. No other code parses verdicts.
+"""Parses the verdicts in older files, which have only the sentence. No other code parses verdicts.
 
-The patterns match the sentences that those releases wrote, so they stay as they are when a verdict is reworded.
+The patterns match the sentences in those files, so they stay as they are when a verdict is reworded.
 """
 
 from __future__ import annotations

@@ -33,7 +33,7 @@ class Record(msgspec.Struct):
     # The node's address, and the inode of its directory, at its last start. The start of a copy does not update them.
     address: str = ""
     inode: int = 0
-    # The founders that this node must meet before it votes (see founding.py). Earlier versions did not record them.
+    # The founders that this node must meet before it votes (see founding.py). Older files lack this field.
     awaited: list[int] | None = None
 
 

@@ -43,7 +43,7 @@ class Change(Struct, array_like=True, gc=False):
         field: a name such as `Raft.current_term`. "" means that the host has stopped, and all its fields are gone.
         value: the new value as text, possibly shortened. None means that the field was deleted.
         items: the changes within the value, such as `next_index[1] = 4`; "" if the whole value was replaced.
-        edit: is set if the field is a list whose own items have changed. Version 0.7.0 did not record it.
+        edit: is set if the field is a list whose own items have changed. Older recordings lack it.
     """
 
     origin: Origin
@@ -127,7 +127,7 @@ class Recording(Struct):
         abandoned_requests: the message numbers of the requests whose reply arrived after the call had timed out.
         end: when the recording of the code stops, if the run goes on for longer. `states` cover the whole run.
 
-    Recordings of version 0.8.0 and earlier lack the attributes from `states` on.
+    Older recordings lack the attributes from `states` on.
     """
 
     changes: list[Change] = []

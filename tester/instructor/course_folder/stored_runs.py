@@ -27,7 +27,7 @@ def with_stored_runs(rules: Rules, course: Course, results: Path | None) -> Rule
         stored = stored_by_test.get(rule.test)
         if stored is None or course.inherited_by(rule.part, rule.test).runs is not None:
             return rule.runs
-        graded_by = policy_by_test.get(rule.test, stored.policy)  # releases up to 0.7.0 did not record it
+        graded_by = policy_by_test.get(rule.test, stored.policy)  # older gradings lack the policies
         if rule.policy not in ("all", graded_by):  # a new policy that measures a pass rate needs enough runs
             return max(rule.runs, stored.runs)
         return stored.runs

@@ -55,7 +55,7 @@ def _is_draft_over(stored: Submission, new: Work, time: HandInTime | None) -> bo
     """Whether `new`, which arrived at `time`, is only a draft, while `stored` was really handed in."""
     if time is None or not time.arrival.is_draft or stored.arrival.is_draft:
         return False
-    # An earlier release may have stored this very draft, without the mark of a draft.
+    # An older grading may hold this very draft, without the mark of a draft.
     is_this_draft = _has_same_files(stored, new) and stored.arrival.at == time.arrival.at
     return not is_this_draft
 

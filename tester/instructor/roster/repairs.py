@@ -123,7 +123,7 @@ class Repairs:
     def _was_replaced(self, key: str, part: str, work: Work) -> bool:
         marks: Mapping[str, list[str]] = self._records.replaced.get(key, {})
         unhashed = [_fingerprint(replace(work, content=""))] if isinstance(work, Refusal) else []
-        if isinstance(work, Submission) and work.found_in:  # earlier releases refused untidy work
+        if isinstance(work, Submission) and work.found_in:  # older gradings store untidy work as refused
             unhashed = [work.content, f"refused {work.handed_in}"]
         return any(mark in marks.get(part, ()) for mark in (_fingerprint(work), *unhashed))
 
@@ -136,7 +136,7 @@ def _lacks_system_name(hand_in: HandIn, old: Work) -> bool:
 def _fingerprint(work: Work) -> str:
     """Returns a text by which the same upload can be recognised later, normally a hash of its files.
 
-    Earlier releases stored no hash for a refusal. The file name is used in that case.
+    Older gradings have no hash for a refusal. The file name is used in that case.
     """
     if isinstance(work, Submission):
         return digest_of(own_files(work.files))

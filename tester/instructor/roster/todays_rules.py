@@ -94,7 +94,7 @@ def check_course_file(store: Store, course: Course, governed: Collection[str]) -
 def _stamps(store: Store, course: Course) -> dict[str, Stamp]:
     if stored := store.fact(_STAMPS):
         return msgspec.json.decode(stored, type=dict[str, Stamp])
-    file = CourseFile.load(store)  # releases up to 0.8.0 recorded only where the last file was
+    file = CourseFile.load(store)  # older gradings have only the place of the last file
     return {part: stamp_of(file.find(store.path.parent) or Path(file.places[-1]), course) for part in file.parts}
 
 
@@ -199,7 +199,7 @@ def _parts_with_too_few_runs(store: Store, whole: Rules, today: Mapping[str, Tes
     policies, parts = json.loads(store.fact(GRADED_POLICIES, "{}")), []
     for rule in whole.tests:
         now = today.get(rule.test, rule)
-        graded_by = policies.get(rule.test, rule.policy)  # releases up to 0.7.0 did not record it
+        graded_by = policies.get(rule.test, rule.policy)  # older gradings lack the policies
         if now.policy not in ("all", graded_by) and rule.runs < now.runs and rule.part not in parts:
             parts.append(rule.part)
     return parts

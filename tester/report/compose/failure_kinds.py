@@ -53,7 +53,7 @@ class FailedRun:
     Attributes:
         seed: the seed as it is displayed.
         source: pytest's report of the run, or the folder in which the run is kept.
-        events: the length of the run; None if an earlier release has kept it.
+        events: the length of the run; None if the stored run lacks it.
         replay: the command that repeats the run.
     """
 
@@ -203,7 +203,7 @@ def easiest_first(runs: Iterable[FailedRun]) -> list[FailureKind]:
 def rule_summary(runs: Iterable[FailedRun], columns: int | None = None) -> Iterator[str]:
     """Yields a line for each group of `group_by_rule`, under a heading. Yields nothing for a single failure.
 
-    Runs whose rule an earlier release did not store are left out.
+    Runs that are stored without their rule are left out.
     """
     known = [run for run in runs if not run.verdict.breaks(OLD)]
     if len(known) < 2:

@@ -155,7 +155,7 @@ def _story_view(cause: PageCause, picture: Picture | None, names: ShortNames) ->
 
 
 def _calls_with_rows(cause: PageCause) -> Sequence[Link]:
-    """Leaves the further calls to the chart. In a failure that version 0.7.0 saved, no call has a row, and all stay."""
+    """Leaves the further calls to the chart. In a failure saved without a story, no call has a row, and all stay."""
     numbers = [event.call for event in cause.story.events if event.call] if cause.story else []
     if not numbers:
         return cause.chain

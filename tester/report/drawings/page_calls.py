@@ -50,7 +50,7 @@ def _call(number: int, link: Link, marked_site: str) -> Markup:
 def _site_of(number: int, link: Link) -> str:
     if link.site or not link.lines:
         return link.site
-    # A traceback is named after its last frame. Version 0.7.0 did not save where a call's function is defined.
+    # A traceback is named after its last frame. Older failures lack where a call's function is defined.
     return link.lines[0].site if number else link.lines[-1].site
 
 

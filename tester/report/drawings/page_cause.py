@@ -24,7 +24,7 @@ class PageCause(Struct, frozen=True, kw_only=True):
     Attributes:
         chain: the calls that led to the failure. With `has_traceback`, an exception's traceback comes before them.
         marked: the numbers of the events that the clues name.
-        story: is None if the failure was saved by version 0.7.0 or earlier.
+        story: is None in older saved failures.
         best_remark: the title and the text of the remark that the terminal shows in the verdict's box.
     """
 

@@ -70,7 +70,7 @@ class KeptRun:
         return note_on_changes(self.folder, self.failure.sources or self._recorded_sources(self.failure))
 
     def _recorded_sources(self, failure: Failure) -> dict[str, SourceFile]:
-        """Rebuilds `Failure.sources` for a failure kept by version 0.2.0, from its recording and replay command."""
+        """Rebuilds `Failure.sources` for a saved failure that lacks them, from its recording and replay command."""
         words = shlex.split(failure.replay)
         solution = words[words.index("--solution") + 1] if "--solution" in words else ""
         code = (self.folder / "../../.." / solution).resolve()

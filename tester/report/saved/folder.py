@@ -58,9 +58,9 @@ class Failure(msgspec.Struct, kw_only=True, frozen=True):
 
     Attributes:
         text: the verdict's sentence.
-        details: the whole verdict. Files of earlier versions have only the sentence.
-        sources: the files under test, by their short paths. Files of earlier versions have none.
-        events: the number of events in all journals of the run. Files of earlier versions do not say.
+        details: the whole verdict. Older files have only the sentence.
+        sources: the files under test, by their short paths. Older files have none.
+        events: the number of events in all journals of the run. Older files do not say.
     """
 
     test: str

@@ -95,7 +95,7 @@ class Story(Struct, frozen=True):
     Attributes:
         lanes: the most important host comes first. If there is not enough room, the last hosts share a lane.
         scenario: what the test was doing, such as "the test delivers old requests again", or "".
-        has_guessed_roles: is true of the stories that version 0.8.0 has saved, which lack this field.
+        has_guessed_roles: is true of older saved stories, which lack this field.
         marked_sites: for the number of a call, the `file:line` of the statement that made one of the call's events.
     """
 

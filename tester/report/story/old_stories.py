@@ -1,4 +1,4 @@
-"""Corrects the stories that version 0.8.0 has saved, which present roles that were inferred from messages as facts."""
+"""Corrects older saved stories, which present roles that were inferred from messages as facts."""
 
 from __future__ import annotations
 
