@@ -1,6 +1,6 @@
 """What does a class of ten times the size cost? `python -m benchmarks.large_class` prints CPU times and their factors.
 
-A term has 14 parts with two tests each. Every second part is done in pairs, a third of the work is late, and every
+A semester has 14 parts with two tests each. Every second part is done in pairs, a third of the work is late, and every
 tenth student has an exception in each part. Archives, runs and pages are stand-ins.
 """
 
@@ -45,7 +45,7 @@ def grade_part(course: QuickCourse, of: Assignment) -> None:
 
 
 def a_term(folder: Path, size: int) -> dict[str, Callable[[], object]]:
-    """Grades a term. Returns what is to be measured on it."""
+    """Grades a semester. Returns what is to be measured on it."""
     course, parts = QuickCourse(folder), [assignment(number, size) for number in range(len(GRADED))]
     dates = "".join(f"[part.{it.part}]\ndue = {time_of(it.due).isoformat()}\n" for it in parts)
     course.write("course.toml", f'runs = 1\ntimezone = "UTC"\n[late]\npercent_per_day = 10\nslip_days = 3\n{dates}')

@@ -2,8 +2,8 @@
 
     days late - extension --beyond the grace period?--> rounded up - slip days = the days that cost points
 
-Each student has one budget of whole slip days for the term. They are spent on late parts in the order of the due dates,
-so the order in which parts are graded does not matter.
+Each student has one budget of whole slip days for the semester. They are spent on late parts in the order of the due
+dates, so the order in which parts are graded does not matter.
 """
 
 from __future__ import annotations

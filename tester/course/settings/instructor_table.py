@@ -58,7 +58,7 @@ _OF_TERM = (
     "lab", "wheel", "git", "results", "hidden_seed_file", "seeds", "class_list", "names", "least", "handouts", "paper",
     "publish", "expected_failures", "small_lab", "given_raft",
 )  # fmt: skip
-"""Keys that have one value for the whole term, and so for all parts."""
+"""Keys that have one value for the whole semester, and so for all parts."""
 _OF_PART = ("submissions", "submitted", "teams", "column")
 """Keys that need a separate value for each part.
 

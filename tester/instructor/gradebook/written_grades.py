@@ -99,7 +99,7 @@ class WrittenGrades:
     """The grades that were written for one assignment. Nothing is stored until `save` is called.
 
     Args:
-        assignment: identifies the assignment among those of the term, as in "2A Lab (1234)".
+        assignment: identifies the assignment among those of the semester, as in "2A Lab (1234)".
         cells: the cells of all students in the current export.
         is_canvas: whether only the ID at the end of `assignment` counts. It stays when a teacher renames the
             assignment. Moodle's worksheet has no such ID, but its students get new numbers in each assignment.

@@ -21,7 +21,7 @@ Outcomes = Callable[[str], Sequence[Outcome]]
 
 @dataclass
 class Points:
-    """The points of a term. The dicts are indexed by roster key, and the first two are sorted by the student's name.
+    """The points of a semester. The dicts are indexed by roster key, and the first two are sorted by name.
 
     Attributes:
         scores: the score of each student who has a submission, or points that the instructor has set by hand.

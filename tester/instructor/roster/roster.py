@@ -1,4 +1,4 @@
-"""The students of a term, and the teams of each part."""
+"""The students of a semester, and the teams of each part."""
 
 from __future__ import annotations
 

@@ -182,7 +182,7 @@ def _about_kept_dates(
 
 
 def _slip_days(whole: Rules, today: Rules, governed: Collection[str]) -> int | None:
-    """Returns the term's slip days. A file that gives none removes them only if it governs all parts."""
+    """Returns the semester's slip days. A file that gives none removes them only if it governs all parts."""
     if today.slip_days is None and {*whole.parts} - {*governed}:
         return whole.slip_days
     return today.slip_days

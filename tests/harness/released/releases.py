@@ -17,7 +17,7 @@ course.toml was replaced.
     0.8.0           a kept failure with a story and edits of lists; a shrunk run that ignores risks, and its Raft; a
                     grading with its policies and a harmful risk; a release.json with default runs and a course's page;
                     a kept failure of part 5A; a course with pages of its own
-    0.9.0           kept failures of parts 2A and 5A with the servers' states; a term with the stamps of its course
+    0.9.0           kept failures of parts 2A and 5A with the servers' states; a semester with the stamps of its course
                     file, the fingerprint of its secret, and published answers
     0.10.0          a course that hands out a small lab and a Raft, and the release.json with that lab's parts
 """

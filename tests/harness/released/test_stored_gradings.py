@@ -129,7 +129,7 @@ def test_every_stored_fact_is_asked_for_by_its_name(enter, course):
 
 @pytest.mark.slow
 def test_the_facts_of_uploads_are_read_field_by_field(tmp_path):
-    """The sample has the two facts that 0.6.0 added to format 3, from a term on Moodle 5.1.3."""
+    """The sample has the two facts that 0.6.0 added to format 3, from a semester on Moodle 5.1.3."""
     stored = json.loads(Path(__file__).with_name("facts-of-uploads.json").read_bytes())
     work = Submission("ann", min(stored["tests"]["7A"]), {})
     with open_store(tmp_path) as store:

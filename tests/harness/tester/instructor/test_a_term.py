@@ -1,4 +1,4 @@
-"""A term of three assignments and six students, from Moodle's downloads to its uploads."""
+"""A semester of three assignments and six students, from Moodle's downloads to its uploads."""
 
 from __future__ import annotations
 

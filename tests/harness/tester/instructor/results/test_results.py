@@ -154,7 +154,7 @@ def test_the_name_as_handed_in_can_be_joined_with_others(tmp_path: Path) -> None
     assert original in (tmp_path / "submissions" / "Muller-1" / "report.html").read_text(encoding="utf-8")
 
 
-# ---------------------------------------------------------------------- a term: each part with a submission of its own
+# ------------------------------------------------------------------ a semester: each part with a submission of its own
 
 
 def _a_term() -> MadeUpStore:

@@ -1,4 +1,4 @@
-"""A plain model of a term's points, by the rules in the manual. It uses no code of the tester.
+"""A plain model of a semester's points, by the rules in the manual. It uses no code of the tester.
 
 The model knows who is who: a student is a number. Times and delays are whole minutes.
 """

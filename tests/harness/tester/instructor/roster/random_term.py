@@ -1,4 +1,4 @@
-"""The random steps of a term: what students do in the course system, and what the instructor does."""
+"""The random steps of a semester: what students do in the course system, and what the instructor does."""
 
 from __future__ import annotations
 
