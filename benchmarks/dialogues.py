@@ -2,7 +2,7 @@
 
 `mutants` are all of 2A to 2D, each in the dialogues of its own part. `correct` are the Rafts in tests/correct. The time
 of a finding includes compiling the solution and learning its habits. Its messages are those that the server is sent.
-A broken rule of advice counts as a finding if all dialogues have been played without a harmful one.
+A broken advisory rule counts as a finding if all dialogues have been played without a harmful one.
 
 With `--suspects`, it also counts the findings whose marked lines include a line that the mutant changed, or a line of a
 function from which the mutant removed one.

@@ -62,15 +62,15 @@ Every failure report names one of these rules. Each handout states the requireme
 |---|---|---|
 | safety | Something must never happen. | The test fails, whatever it was written to check. |
 | progress | Something must happen within a time limit. | A test that waits for it fails if time runs out. |
-| advice | A solution should work in a certain way. | It fails only [certain tests](test-details.md#advice), if any. |
+| advice | A solution should work in a certain way. | Only [certain tests](test-details.md#advisory-rules) may fail. |
 
 The *from* column gives the first part in which a rule can cost points, unless the rule applies to all parts. For
-example, an unsaved vote is a warning in part 2A, but fails the tests of part 2C. Advice that no graded test enforces is
-marked "never". A test that belongs to no part, such as one that you write yourself, checks the rules of all parts, but
-accepts a Raft that never saves anything.
+example, an unsaved vote is a warning in part 2A, but fails the tests of part 2C. An *advisory* rule (of the kind
+`advice`) that no graded test enforces is marked "never". A test that belongs to no part, such as one that you write
+yourself, checks the rules of all parts, but accepts a Raft that never saves anything.
 
-A test also fails if its *subject*, the situation that it was written to check, never occurs. Before it fails for this
-reason, the test takes extra steps to cause the situation. A test's `@about` decorator lists its subjects.
+A test also fails if a behaviour that it requires, such as taking a snapshot, never occurs. Before it fails for this
+reason, the test takes extra steps to cause that behaviour. A test's `@about` decorator lists its required behaviours.
 """
 
 _RISKS = """## Risks

@@ -14,4 +14,4 @@ def table() -> str:
         for name in sorted(rule.name for rule in test.topics.scope.about if rule.kind == "advice"):
             tests.setdefault(name, []).append(f"`{test.name}` ({test.part})")
     rows = (f"| `{name}` | {', '.join(names)} |" for name, names in tests.items())
-    return "\n".join(["| Advice | Tests that fail if you violate it |", "|---|---|", *rows])
+    return "\n".join(["| Advisory rule | Tests that fail if you violate it |", "|---|---|", *rows])

@@ -45,9 +45,9 @@ _LEAST_LATENCY_NS = MS // 5
 _MOST_LATENCY_NS = 2 * MS
 
 _SPREADS = (0, 667, 500, 333)
-"""The seed's choices of how many of 1000 messages are late in a spread of delays. With 0, the delays are not spread."""
+"""The seed's choices of how many of 1000 messages are late under jitter. With 0, there is no jitter."""
 _SPREAD_SPEEDUP = 5
-"""In a spread of delays, a message that is not late is this many times as fast as usual."""
+"""Under jitter, a message that is not late is this many times as fast as usual."""
 
 
 class Fate(NamedTuple):
@@ -114,7 +114,7 @@ class Network:
         streams: the run's streams. This class uses `net/…` and `event/…` only.
         latency_ns: average one-way latency of a quiet link; None draws it for the run, 0.2–2 ms.
         climate: the network profile, which says how slow and lossy the network is.
-        may_spread: whether the seed may choose a *spread* of delays. Messages then take between about a fifth of the
+        may_spread: whether the seed may choose *jitter*. Messages then take between about a fifth of the
             latency and five times the latency, with the same mean, so that they often overtake each other.
     """
 

@@ -72,7 +72,7 @@ class Bank:
     def demand(self, clerk: TxnClerk, expected: Mapping[str, int], writes: Mapping[str, str], outcome: str) -> None:
         """Commits, and asserts that the result is `outcome`. No other clerk may be using these keys.
 
-        A CONFLICT only breaks advice, so the commit is repeated a few times.
+        A CONFLICT only breaks an advisory rule, so the commit is repeated a few times.
         """
         for _ in range(_MOST_CONFLICTS):
             if (found := clerk.commit(expected, writes)) != "CONFLICT":

@@ -6,7 +6,7 @@ A clerk's result must rest on a reply that the clerk received during the operati
 counts as a refusal of a put. If one attempt gets no answer and a later one is refused with VERSION, the first may have
 taken effect, so the result must be MAYBE, unless the clerk can rule that out; see `_may_take_effect`. After a refusal
 with NO_KEY, MAYBE is only advised: the unanswered attempt may arrive late, when the key exists. A needless MAYBE
-misleads nobody, so it only breaks advice.
+misleads nobody, so it only breaks an advisory rule.
 
 Without this rule a clerk could answer from memory, or return MAYBE for every put, and the history would still be
 linearizable.

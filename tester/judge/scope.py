@@ -32,7 +32,7 @@ class Scope:
         if rule in self.about:
             return ""
         if rule.kind == "advice":
-            return "is advice, and costs no points in this test"
+            return "is advisory, and costs no points in this test"
         return f"costs points from part {rule.part} on" if self.part and self.part < rule.part else ""
 
     def waiver_without_risks(self, rule: Rule) -> str:

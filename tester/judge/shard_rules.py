@@ -7,7 +7,7 @@ repeat an earlier reply. So the answer to a request is compared only with answer
 first attempt. A "number" is the number of the configuration that a freeze, install or delete is for.
 
 A rule of safety is broken only by a request that can take effect, or by a reply that can mislead a clerk. A request
-that its group must ignore, and a wrong code in the reply to a request that changed nothing, only break advice.
+that its group must ignore, and a wrong code in the reply to a request that changed nothing, only break advisory rules.
 """
 
 from __future__ import annotations

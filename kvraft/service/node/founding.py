@@ -1,8 +1,8 @@
-"""Keeps a founder with a new data directory out of elections until it has met all the other founders.
+"""Keeps an initial member with a new data directory out of elections until it has met all the other initial members.
 
 An empty directory looks like a first start, but its volume may only have failed to mount. A majority of such nodes
-would elect a leader, and serve an empty store. Only a founder that still has its data can tell the difference, because
-it remembers the directories of the others and refuses new ones (seen.py). So a new founder waits until each of the
+would elect a leader, and serve an empty store. Only a member that still has its data can tell the difference, because
+it remembers the directories of the others and refuses new ones (seen.py). So an empty node waits until each of the
 others has accepted its connection, or has been removed from the cluster.
 
 Meanwhile, the node follows a leader if there is one, since that is how it learns of a removal.
@@ -38,7 +38,7 @@ class Founding(Listener):
 
     @property
     def awaited(self) -> list[int]:
-        """The founders that this node must still meet before it votes."""
+        """The initial members that this node must still meet before it votes."""
         return self._seen.record.awaited or []
 
     @property

@@ -1,6 +1,6 @@
 """Detects lost data. In seen.json, a node records the length of its log and the ids of its peers' directories.
 
-    seen.json    the directory's id, how many records the log had, the ids of the founders' directories
+    seen.json    the directory's id, how many records the log had, the ids of the initial members' directories
     raft/owner   the directory's id again
 
 The log alone does not show whether it is an older copy, cut short, or another node's. seen.json does, because it is
@@ -33,7 +33,7 @@ class Record(msgspec.Struct):
     # The node's address, and the inode of its directory, at its last start. The start of a copy does not update them.
     address: str = ""
     inode: int = 0
-    # The founders that this node must meet before it votes (see founding.py). Older files lack this field.
+    # The initial members that this node must meet before it votes (see founding.py). Older files lack this field.
     awaited: list[int] | None = None
 
 
@@ -62,7 +62,7 @@ class Seen:
 
     Attributes:
         is_copy: whether this node seems to run from a copy of its directory: both its address and the directory's inode
-            have changed since its last start. It is always false for a founder.
+            have changed since its last start. It is always false for an initial member.
         metadata: what the node sends to peers: the id of its "directory", and a random id of this "run". The run's id
             distinguishes this process from one that was started from a copy of the directory.
 
@@ -89,7 +89,7 @@ class Seen:
             record.address, record.inode = settings.address, inode
 
     def await_founders(self) -> None:
-        """Makes a founder that has never entered a term wait for all the others, unless it has begun that before."""
+        """Makes an initial member that has never entered a term wait for the others, unless it has begun to do so."""
         settings = self._settings
         if self.record.awaited is None and not settings.has_joined:
             self.record.awaited = [peer for peer in range(settings.founding_size) if peer != settings.id]

@@ -1,12 +1,12 @@
-"""Declares what a test is about: the advice that it grades, and the situations ("subjects") that must occur in it.
+"""Declares what a test is about: the advisory rules that it grades, and its required behaviours (`Subject`).
 
     @part("2D", points=10)
     @about(SNAPSHOT_SENT)
     def test_snapshot_install(raft_cluster): ...
 
-    the test has passed --> has the subject occurred? --no--> bring it about --> the test passes or fails by that
+    the test has passed --> has the behaviour occurred? --no--> bring it about --> the test passes or fails by that
 
-Subjects keep a solution from passing by omitting a feature. Without them, a Raft that never sends snapshots could pass
+This check keeps a solution from passing by omitting a feature. Otherwise, a Raft that never sends snapshots could pass
 the test above, while a Raft that sends them with a bug would fail.
 
 This folder may import the rest of `tester.clusters`, and the layers below that package.

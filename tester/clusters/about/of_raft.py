@@ -1,4 +1,4 @@
-"""The subjects for tests of Raft, and of services that run on a single Raft group."""
+"""The required behaviours for tests of Raft, and of services that run on a single Raft group."""
 
 from __future__ import annotations
 

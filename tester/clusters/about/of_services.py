@@ -1,4 +1,4 @@
-"""Subjects of the tests of MapReduce, locks, shards and transactions."""
+"""The required behaviours for tests of MapReduce, locks, shards and transactions."""
 
 from __future__ import annotations
 
@@ -142,7 +142,7 @@ def _delete_a_shard(cluster: ShardCluster) -> None:
     source = cluster.configuration.shards[_SHARD]
     _move_a_shard(cluster)
     number = cluster.configuration.number
-    cluster.wait_until(lambda: not cluster.rules.left_frozen(), within=10)  # a late delete will do for this subject
+    cluster.wait_until(lambda: not cluster.rules.left_frozen(), within=10)  # a late delete will do here
     err, _ = cluster.controller.send(source, FREEZE, _SHARD, number)
     if err == "OK" and not cluster.rules.has_lost_its_state(_SHARD, number):
         text = (

@@ -1,4 +1,4 @@
-"""The mark `about`, and the check that a test's subjects have occurred in a run."""
+"""The mark `about`, and the check that a test's required behaviours have occurred in a run."""
 
 from __future__ import annotations
 
@@ -54,14 +54,14 @@ class Subject:
 
 
 def about(*topics: Rule | Subject | Situation) -> pytest.MarkDecorator:
-    """Marks a test with its topics: the rules that can fail the test, and the subjects that must occur in it.
+    """Marks a test with its topics: the rules that can fail the test, and the behaviours that must occur in it.
 
     A rule that shows only a risk costs all points of a test that is about it.
     Each scripted situation among the topics is played after the test, on a cluster of its own.
     The mark also works as `pytestmark`, for a whole file.
 
     Raises:
-        UsageError: a topic is not a rule, a subject or a situation.
+        UsageError: a topic is not a rule, a required behaviour or a situation.
     """
     for topic in topics:
         if not isinstance(topic, Rule | Subject | Situation):
@@ -70,7 +70,7 @@ def about(*topics: Rule | Subject | Situation) -> pytest.MarkDecorator:
 
 
 class Topics(NamedTuple):
-    """The rules, subjects and situations that the marks of one test declare."""
+    """The rules, required behaviours and situations that the marks of one test declare."""
 
     scope: Scope = Scope()
     subjects: tuple[Subject, ...] = ()
@@ -80,7 +80,7 @@ class Topics(NamedTuple):
     def of(cls, part: str, marks: Iterable[pytest.Mark]) -> Topics:
         """Collects the topics from `marks`, which list the test's own marks before those of its file.
 
-        In the result, the file's subjects come first, because they are the most basic.
+        In the result, the file's required behaviours come first, because they are the most basic.
         """
         marks = list(marks)
         topics = [topic for mark in reversed(marks) if mark.name == "about" for topic in mark.args]
@@ -90,7 +90,7 @@ class Topics(NamedTuple):
         return cls(scope, subjects, tuple(topic for topic in topics if isinstance(topic, Situation)))
 
     def demand_subjects(self, run: Run) -> None:
-        """Calls `Subject.demand` for each subject, and plays the situations. Call it after the test has returned."""
+        """Calls `Subject.demand` for each behaviour, and plays the situations. Call it after the test has returned."""
         if run.plan.overrides.get(SMALL):  # a hunt's small scenario stays small
             return
         for subject in self.subjects:

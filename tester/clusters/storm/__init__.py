@@ -1,6 +1,6 @@
-"""Storms: one generated adversary for every kind of cluster.
+"""Storms: one fault generator for every kind of cluster.
 
-    seed --> Storm --steps--> a fault, or work for the cluster --> calm: progress is due
+    seed --> Storm --steps--> a fault, or work for the cluster --> the recovery period
                ^                 |
                +--- moments <-- journal         a step may wait for a vote, a save, a new leader, …
 

@@ -105,7 +105,7 @@ class Storm:
             pace: the ratio of the protocol's timeouts to Raft's. The storm slows down by this factor.
             until: a condition that ends the storm early.
             late_at: hosts to and from which single messages are delayed for up to 2 s, even without the fault `lag`.
-            themes: names in `THEMES`. Each takes over one storm in eight, or more if it is named several times.
+            themes: fault patterns in `THEMES`. Each takes over one storm in eight, or more if named several times.
                 All but `streaks` need one of the lab's own Raft clusters.
             theme_work: extra jobs that only themes use. Themes prefer them to the jobs in `work`.
 
@@ -179,7 +179,7 @@ class Storm:
             calm.demand_answers(cluster, sent_so_far)
 
     def without_a_minority(self, work: Callable[[], object]) -> None:
-        """In half of all storms, cuts a minority off during the calm, runs `work`, and reconnects the minority.
+        """In half of all storms, cuts a minority off during the recovery period, runs `work`, and reconnects it.
 
         The minority usually includes the leader. This catches code that makes progress only once all faults have ended,
         which would pass the rest of the storm.
@@ -198,7 +198,7 @@ class Storm:
             cluster.network.connect(server)
 
     def with_late_requests(self, *jobs: LateJob) -> None:
-        """Runs each job up to ten times in the calm. Each time, another of its requests is delayed or duplicated.
+        """Runs each job up to ten times after the faults. Each time, another of its requests is delayed or duplicated.
 
         The storm calls `job(random, late)`. The job does one operation inside `with late:`, and then the operations
         that should overtake the late request. It may return a check, which is called after all late requests arrive.
@@ -216,7 +216,7 @@ class Storm:
             check()
 
     def with_streaks(self, *operations: Operation, total: int, check: Operation = lambda: None) -> bool:
-        """If the storm's theme is `streaks`, repeats a few of `operations` many times each, in the calm.
+        """If the storm's theme is `streaks`, repeats a few of `operations` many times each, after the faults.
 
         Returns whether the storm has that theme.
 

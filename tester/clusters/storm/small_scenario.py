@@ -1,6 +1,6 @@
 """A small replacement for a storm: the smallest cluster runs each job once, with only the faults that the plan names.
 
-    start --> Rafts converge --> all jobs --> Rafts converge --> the storm's calm
+    start --> Rafts converge --> all jobs --> Rafts converge --> the storm's recovery period
     '------------ points: each message, each save ------------'
 
 At a message, the possible faults are: it is lost, late or duplicated; its receiver's timers fire; or its sender crashes
@@ -83,7 +83,7 @@ class SmallScenario:
 
         Returns the tasks by (job, actor index).
 
-        Unfinished jobs are not an error here, because progress is required only in the calm.
+        Unfinished jobs are not an error here, because progress is required only in the recovery period.
         """
         cluster, coordinator = self._cluster, self._coordinator
         coordinator.streams.event(*SMALL, "the small scenario begins: once the servers are ready, each job runs once")

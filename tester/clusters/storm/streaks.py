@@ -1,4 +1,4 @@
-"""Streaks: in the calm, one operation is repeated many times with the same outcome, and nothing else happens.
+"""Streaks: after the faults, one operation is repeated many times with the same outcome, and nothing else happens.
 
     refused put, refused put, … --> [a follower is cut off] … --> it catches up --> the check --> [all servers restart]
 

@@ -1,8 +1,8 @@
-"""Themes: scripted combinations of work and faults that independent random draws would hardly ever produce.
+"""Themes, or fault patterns: scripted work and faults that independent random draws would hardly ever produce.
 
     the first steps of the mix --> "backlog":  state machines fall far behind their logs, and then the roles change
                                --> "comeback": a leader loses its place in the middle of work, and regains it at once
-                               --> "streaks":  the calm, with `tester.clusters.storm.streaks`
+                               --> "streaks":  the recovery period, with `tester.clusters.storm.streaks`
 
 A theme replaces most steps of its storm, so it adds no cost. The switch to the theme is an event: if a shrunk run omits
 it, the storm takes all steps of the mix.

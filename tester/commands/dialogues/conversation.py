@@ -41,12 +41,12 @@ class Line(NamedTuple):
 
 
 class Transcript:
-    """The record of one dialogue. The dialogue continues after a broken rule of advice, unless that is `stops_at`."""
+    """The record of one dialogue. The dialogue continues after a broken advisory rule, unless that is `stops_at`."""
 
     def __init__(self, stops_at: str = "") -> None:
         self._stops_at = stops_at
         self.advice: list[str] = []
-        """The names of the rules of advice that the server has broken, in the order in which it broke them."""
+        """The names of the advisory rules that the server has broken, in the order in which it broke them."""
         self.lines: list[Line] = []
         self.judged: Line | None = None
         """The line that the model is checking; None while the test waits."""

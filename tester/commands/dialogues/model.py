@@ -1,8 +1,8 @@
 """A black-box model of one Raft server, which checks the server's messages against Figures 2 and 13.
 
 The model keeps every state that a correct server could be in, given its messages so far. A message breaks a rule only
-if none of these states allows it. A check that fails raises `AssertionError` with a verdict, but a broken rule of
-advice is passed to a callback instead, so that the dialogue can continue. Times are in seconds.
+if none of these states allows it. A check that fails raises `AssertionError` with a verdict, but a broken advisory
+rule is passed to a callback instead, so that the dialogue can continue. Times are in seconds.
 
 Raft stays safe whatever a server refuses or ignores. So a refusal rules out no log and no term. A "yes" to a heartbeat
 and a reply to a snapshot rule out no log either, because the server's own leader may not rely on these replies.
@@ -152,7 +152,7 @@ class Model:
         """The highest term that the server should have entered because of a vote request."""
 
     def fail(self, rule: Rule, text: str) -> None:
-        """Reports that `rule` is broken, with the message "server N " + `text`. Returns only if `rule` is advice."""
+        """Reports that `rule` is broken, with the message "server N " + `text`. Returns only if `rule` is advisory."""
         verdict = rule.broken(f"server {self._me} {text}", self._me)
         if rule.kind != "advice":
             raise verdict.error()

@@ -21,9 +21,9 @@ _MOST_ENTRIES = 6
 
 
 def report(search: Search, finding: Finding | None, *, shrinks: bool = True, lists_omissions: bool = True) -> str:
-    """Returns the report of a search: the skipped checks, the harmful `finding`, and the search's advice.
+    """Returns the report of a search: the skipped checks, the harmful `finding`, and the broken advisory rules.
 
-    Advice is explained in full only if there is no harmful finding. With `shrinks`, shrinks the dialogues first.
+    The latter are explained in full only without a harmful finding. With `shrinks`, shrinks the dialogues first.
     """
     dialogues = "dialogue" if search.runs == 1 else "dialogues"
     effort = f"{search.runs} {dialogues} with one server ({search.cpu_s:.1f} CPU seconds)"
@@ -31,10 +31,10 @@ def report(search: Search, finding: Finding | None, *, shrinks: bool = True, lis
     if finding:
         lines += [f"found after {effort}", "", _explained(search, finding, shrinks)]
         if search.advice:
-            lines += ["", "the server also ignores the following advice, which matters less than the failure above:"]
+            lines += ["", "the server also violates these advisory rules, which matter less than the failure above:"]
             lines += [f"  {rule}: {advice.verdict.text}" for rule, advice in search.advice.items()]
     elif search.advice:
-        lines.append(f"no failure in {effort}, but the server ignores the following advice:")
+        lines.append(f"no failure in {effort}, but the server violates these advisory rules:")
         lines += [f"\n{_explained(search, advice, shrinks)}" for advice in search.advice.values()]
     elif search.exchanges:
         lines.append(f"no rule broken in {effort}")

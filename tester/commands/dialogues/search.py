@@ -1,6 +1,6 @@
 """Plays one dialogue for each seed in turn, and shrinks the first dialogue that fails.
 
-A broken rule of advice ends neither the dialogue nor the search, so that it cannot hide a harmful mistake.
+A broken advisory rule ends neither the dialogue nor the search, so that it cannot hide a harmful mistake.
 """
 
 from __future__ import annotations
@@ -60,7 +60,7 @@ class Search:
         self.exchanges = 0
         """How many requests got a reply in all dialogues. If this is 0, the search has checked nothing."""
         self.advice: dict[str, Finding] = {}
-        """For each rule of advice that `find` has seen broken, the first dialogue that breaks it."""
+        """For each advisory rule that `find` has seen broken, the first dialogue that breaks it."""
         self.sources: dict[str, str] = {}
         """The source text of each file of the code under test, by short path. `compare` fills it in."""
 
@@ -76,7 +76,7 @@ class Search:
     def find(self, seed: int, runs: int, seconds: float = math.inf) -> Finding | None:
         """Plays the dialogues of `runs` seeds, starting at `seed`. Returns the first harmful failure, or None.
 
-        Broken rules of advice are collected in `advice`. Stops early once the search has used `seconds` of CPU time.
+        Broken advisory rules are collected in `advice`. Stops early once the search has used `seconds` of CPU time.
         """
         for number in range(seed, seed + runs):
             self.runs += 1
@@ -93,7 +93,7 @@ class Search:
         """Plays one dialogue, and returns its failure or None.
 
         Args:
-            stops_at: the name of a rule. Of the rules of advice, only this one counts as a failure.
+            stops_at: the name of a rule. Of the advisory rules, only this one counts as a failure.
             ran: if given, the code is recorded, and the executed lines are added to this list.
         """
         return self._play(seed, script, Transcript(stops_at), ran)

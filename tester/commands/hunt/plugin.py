@@ -66,7 +66,7 @@ class HuntUnderPytest:
         self._tests: dict[Target, PytestTest] = {}
         self._exit_code: pytest.ExitCode | None = None
         self._advice: list[str] = []
-        """The names of the rules of advice that the server has broken in dialogues."""
+        """The names of the advisory rules that the server has broken in dialogues."""
 
     @pytest.hookimpl(tryfirst=True)
     def pytest_runtestloop(self, session: pytest.Session) -> bool | None:
@@ -154,7 +154,7 @@ class HuntUnderPytest:
     def _dialogues_fail(self, hunt: Hunt, seed: int) -> bool:
         """Plays dialogues for the last Raft part of the tests, for a tenth of the budget.
 
-        Returns whether they found a harmful mistake. A broken rule of advice is reported, but does not end the hunt.
+        Returns whether they found a harmful mistake. A broken advisory rule is reported, but does not end the hunt.
         """
         part = max({*self._collected_parts()} & {*RAFT_PARTS}, default=None)
         if part is None:

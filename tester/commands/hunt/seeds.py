@@ -2,7 +2,7 @@
 
 Storms get three quarters of the work, and the other tests get the rest. Within each group all tests get the same amount
 of work, so a cheap test runs more often. Run k of a test has seed S + k, as with `pytest --runs`. After its first run,
-a plain test of a user's own servers also gets the spread of delays that a storm has; see `Plan.spreads_delays`.
+a plain test of a user's own servers also gets the jitter that a storm has; see `Plan.spreads_delays`.
 
 In parts 4A, 5 and 6, running an ordinary test for the first time finds more bugs per second than one more storm. So at
 the start, a storm lends most of its turns to the other tests of its part (a to f below). When such a test's own turn

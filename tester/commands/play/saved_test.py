@@ -37,7 +37,7 @@ def text_of_test(name: str, opening: Mapping[str, Any], steps: Sequence[Step], v
     if verdict:
         steps = [*steps, step("wait", 0.5)]
     lines = [
-        '"""A story that was played by hand, with `tester play`. The judge checks every step."""',
+        '"""A run that was played by hand, with `tester play`. The judge checks every step."""',
         "\n",
         f"def {name}(play_cluster):",
         f"    # {' '.join(about.split())}",

@@ -1,6 +1,6 @@
 """Describes the random decisions and faults of a run, one sentence each. Reports of shrunk runs list them.
 
-    ledger's decisions + the journal's messages --> (0.871 s, "message 37, server 3's vote request to …, is lost")
+    the random decisions + the journal's messages --> (0.871 s, "message 37, server 3's vote request to …, is lost")
 
 A decision of the network is about the n-th message on a link. The journal shows which message that is.
 """

@@ -1,4 +1,4 @@
-"""Dialogues report a broken rule of advice, and continue, so that the advice hides no other mistake."""
+"""Dialogues report a broken advisory rule, and continue, so that the advice hides no other mistake."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ BREAKS = {
     "checks-heartbeats": ("says-yes-to-every-heartbeat", "2B", 1),
     "offers-its-log": ("candidate-offers-what-is-committed", "2B", 1),
 }
-"""For each rule of advice, a mutant that breaks it, and the part and the seed of a dialogue that shows this."""
+"""For each advisory rule, a mutant that breaks it, and the part and the seed of a dialogue that shows this."""
 
 
 def changed(solution, before: str, after: str):
