@@ -302,14 +302,14 @@ def test_the_instructors_guide_ends_with_the_right_upload(tmp_path):
         assert (course / "secret").is_file()
         (course / "secret").write_text(str(10**16))  # the seeds decide Bo's points
     assert (course / "handouts" / "2a.pdf").read_bytes().startswith(b"%PDF-")
-    assert "1 October 2030" in (course / "handouts" / "2a.html").read_text()
+    assert "23 September 2030" in (course / "handouts" / "2a.html").read_text()
     rows = csv.DictReader((course / "2A" / "upload.csv").read_text().splitlines())
     points = {row["name"]: float(row["2A"]) for row in rows}
     assert points["cid"] == 0 <= points["bo"] < points["ann"] == 60
     assert {*tomllib.loads((course / "lab" / "course.toml").read_text())} == {
         "parts",
         "timezone",
-        "part",
+        "start",
         "late",
     }
 
