@@ -19,6 +19,9 @@ This folder may import the rest of `labrpc.machine`, and the layers below that p
 
 These are the smaller differences from native gRPC:
 
+- A sender blocks when 4 MiB or 4,096 of its messages are unread. Native gRPC counts only bytes, and adapts its limit to
+  the network.
+- A second server cannot bind a port that is in use, whereas native gRPC on Linux lets it.
 - In errors that gRPC itself reports, the text of `details()` and `debug_error_string()` may differ. Illegal characters
   in metadata always give the status `INTERNAL`, whereas some versions of native gRPC raise `ValueError`.
 - A host accepts some values that native gRPC rejects: metadata and status details of 20 KB, the address `:5000`, and a

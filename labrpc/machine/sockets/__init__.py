@@ -15,6 +15,9 @@ This folder may import the rest of `labrpc.machine`, and the layers below that p
 
 Differences from Linux, besides those in the manual:
 
+- `send` blocks or sends only part of the data when the peer has 256 KiB of unread data, regardless of `SO_SNDBUF`.
+- A port can be reused as soon as it is closed. Two sockets can never share an address and port.
+- Outside `asyncio`, a loop that polls a socket between pieces of other work is slower than on Linux.
 - `SOCK_SEQPACKET`, urgent data and ancillary data raise `OSError`.
 - `getservbyport`, `sethostname`, `CMSG_LEN`, `EPOLLRDHUP` and the like are missing.
 - The only known service names are `domain`, `http` and `https`.
