@@ -94,7 +94,7 @@ def use_course(path: Path | None) -> None:
     if path is None:
         activate(Declarations())
         return
-    if is_handed_in(path):
+    if is_handed_in(path.parent) or is_handed_in(path.resolve().parent):  # the file may be a link
         raise UsageError(f"{path} was handed in, and may name tests that would run with your permissions; use your own")
     content, data = read_course(path)
     activate(declarations_in(data, path, content))
