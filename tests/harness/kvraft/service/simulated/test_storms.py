@@ -49,7 +49,7 @@ def test_storms_reach_every_part_of_the_node() -> None:
     seen: Counter[object] = Counter()
     wanted = {"Peers.install", "power loss", "lease", "index", ("log", "OK"), ("put", "OK"), "change", "recovery"}
     wanted |= {"dropped", ("gets", "OK"), ("backup", "OK")}
-    for seed in range(6, 40):
+    for seed in range(6, 80):
         run = Run(seed)
         try:
             cluster = service_storm(run)
