@@ -30,7 +30,7 @@ jobs:
         with:
           fetch-depth: 0 # the tests of earlier releases need the whole history
           persist-credentials: false
-      - uses: mamba-org/setup-micromamba@v2 # .ci/run gets other versions of Python with micromamba
+      - uses: mamba-org/setup-micromamba@v3 # .ci/run gets other versions of Python with micromamba
         with:
           init-shell: none
       - name: Give the checkout to root, because git refuses another user's repository
@@ -63,7 +63,7 @@ jobs:
       - uses: actions/checkout@v5
         with:
           persist-credentials: false
-      - uses: actions/setup-python@v5
+      - uses: actions/setup-python@v6
         with:
           python-version: "3.13"
       - name: Create a lab
