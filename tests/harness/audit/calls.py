@@ -2,6 +2,9 @@
 
 from __future__ import annotations
 
+import ast
+from collections.abc import Mapping
+
 from labrpc.wire.journal import Booted, Controlled, Delivered, Returned
 from tester.report.causes.chain import Link
 from tester.report.story.events import Kind
@@ -40,6 +43,8 @@ def _has_made_a_row(failure: Failure, link: Link, site: str) -> bool:
     is_of_the_host = origin is not None and origin.host == link.host
     if is_of_the_host and (sites & {*origin.stack} or _ends_in_a_helper(failure, link, site)):
         return True
+    if is_of_the_host and _returns_through_finally(recording.sources, site, origin.stack[0]):
+        return True
     rows = [row for row in report.story.events if row.host == link.host and row.kind in (Kind.CHANGE, Kind.ROLE)]
     last_row_at = max((row.at for row in rows), default=-1)
     writes = (change.origin for change in recording.changes if change.origin.host == link.host)
@@ -57,6 +62,19 @@ def _ends_in_a_helper(failure: Failure, link: Link, site: str) -> bool:
         return False
     own_sites = [line.site for line in link.lines if function_at(line.site) == function]
     return own_sites[-1:] == [site] and function_at(recording.origins[link.event].stack[0]) != function
+
+
+def _returns_through_finally(sources: Mapping[str, str], site: str, last_site: str) -> bool:
+    """Whether `site` is a `return` in a `try` statement whose `finally` clause has the call's last statement."""
+    (file, _, line), (last_file, _, last_line) = site.rpartition(":"), last_site.rpartition(":")
+    if file != last_file:
+        return False
+    for statement in ast.walk(ast.parse(sources[file])):
+        if isinstance(statement, ast.Try) and statement.finalbody:
+            returns = {node.lineno for node in ast.walk(statement) if isinstance(node, ast.Return)}
+            if int(line) in returns and statement.finalbody[0].lineno <= int(last_line) <= statement.end_lineno:
+                return True
+    return False
 
 
 def _has_arrived(failure: Failure, link: Link) -> bool:
