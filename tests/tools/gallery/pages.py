@@ -31,9 +31,9 @@ Each page shows a *mutant*, which is the reference solution with one deliberate 
 a graded test. The run has been *shrunk*: the tester has removed the faults, commands and random decisions that are not
 needed for the failure, and the page lists those that remain. The [glossary](../glossary.md) explains the other terms.
 
-The [sequence diagram](../guides/debugging.md#the-sequence-diagram) is that of the shrunk run's report. Time runs
-downwards, each host has a lane, and `✗` marks the failure. Numbers such as `[1]` refer to the code in the report, which
-the page leaves out. To practise debugging, look for the cause in the diagram before you read the explanation.
+The [sequence diagram](../guides/debugging.md#the-sequence-diagram) is that of the shrunk run's report. Numbers such as
+`[1]` refer to the code in the report, which the page leaves out. To practise debugging, look for the cause in the
+diagram before you read the explanation.
 
 The three commands at the end of a page create the mutant, repeat the original run, and repeat the shrunk run.
 """
