@@ -1,19 +1,22 @@
 """What does one seed of each part cost a grading? `python -m benchmarks.planning [PART …]`.
 
-It runs each graded test in the sandbox under seed 1, on the reference and on a Raft like many students': it starts a
-thread for each call, and its ticker and its applier each poll every 10 ms. The figures are CPU seconds of all
-processes. They are `seed_s` and `polling_s` in tester/parts.py.
+A grading's worker runs each graded test in the sandbox under seed 1, on the reference and on a Raft like many
+students': it starts a thread for each call, and its ticker and its applier each poll every 10 ms. The figures are CPU
+seconds of all processes. They are `seed_s` and `polling_s` in tester/parts.py.
 """
 
 from __future__ import annotations
 
 import sys
+from collections.abc import Mapping
 from pathlib import Path
 from tempfile import TemporaryDirectory
 
-from tester.course.grading.jobs_and_outcomes import Job
-from tester.course.grading.worker import answer_of
+from tester.course.grading.jobs_and_outcomes import Job, Task
+from tester.course.grading.worker_pool import LocalPool
 from tester.course.settings.grading_options import graded_here
+from tester.course.submission.read_submission import digest_of
+from tester.engine.pool import Lost
 from tester.engine.status import Status
 from tester.instructor.samples.mutants import checkout
 from tester.instructor.samples.planted_changes import ChangedSolution, Replacement
@@ -22,34 +25,34 @@ from tester.parts import PARTS, packages_of
 POLLS = Replacement("raft/raft.py", "self.apply_cond.wait()", "self.mu.release(); time.sleep(0.01); self.mu.acquire()")
 
 
-def seconds(part: str, solution: Path) -> float:
+def seconds(part: str, sources: Mapping[str, str], pool: LocalPool) -> float:
     """Returns the CPU seconds of one run of each test of `part`.
 
     Raises:
         SystemExit: a test did not pass.
     """
+    files = {path: text.encode() for path, text in sources.items()}
+    tasks = [Task(Job(digest_of(files), part, test.name, 0, 1), files, explain=False) for test in graded_here(part)]
     total = 0.0
-    for test in graded_here(part):
-        result = answer_of(Job("", part, test.name, 0, 1), solution, explain=False, wall_limit_s=600)
+    for job, result in pool.run(tasks):
+        if isinstance(result, Lost):
+            raise SystemExit(f"{job.test} did not end: {result.reason}")
         if result.status is not Status.PASSED:
-            raise SystemExit(f"{test.name} did not pass: {result.verdict or result.fault}")
+            raise SystemExit(f"{job.test} did not pass: {result.verdict or result.fault}")
         total += result.cpu_s
     return total
 
 
 def main() -> None:
     root = checkout()
-    with TemporaryDirectory() as folder:
-        reference = ChangedSolution("the reference", root, "").write(Path(folder, "reference"))
-        polling = ChangedSolution("the reference", root, "").write(Path(folder, "polling"))
-        ChangedSolution("a Raft that polls", root, "a-thread-a-call", [POLLS]).write(polling)
-        print("part  reference  polling")
+    reference = ChangedSolution("the reference", root, "").sources()
+    polling = reference | ChangedSolution("a Raft that polls", root, "a-thread-a-call", [POLLS]).sources()
+    print("part  reference  polling")
+    with TemporaryDirectory() as folder, LocalPool(1, Path(folder, "work")) as pool:
         for part in sys.argv[1:] or PARTS:
-            plain = seconds(part, reference)
-            print(
-                f"{part:4}  {plain:9.1f}  {seconds(part, polling) if 'raft' in packages_of(part) else plain:7.1f}",
-                flush=True,
-            )
+            reference_s = seconds(part, reference, pool)
+            polling_s = seconds(part, polling, pool) if "raft" in packages_of(part) else reference_s
+            print(f"{part:4}  {reference_s:9.1f}  {polling_s:7.1f}", flush=True)
 
 
 if __name__ == "__main__":
