@@ -20,6 +20,8 @@ course.toml was replaced.
     0.9.0           kept failures of parts 2A and 5A with the servers' states; a semester with the stamps of its course
                     file, the fingerprint of its secret, and published answers
     0.10.0          a course that hands out a small lab and a Raft, and the release.json with that lab's parts
+    0.11.0          a semester with a calendar, recorded reports and graded-folders.json; a release.json with the
+                    course's Python; two nodes that wait for the third initial member
 """
 
 from __future__ import annotations

@@ -46,7 +46,9 @@ def run_graded(lab: Path, solution: Path, tests: list[str]) -> dict[str, int]:
     return {outcome: int(count) for count, outcome in counts}
 
 
-@pytest.mark.parametrize(("release", "lab"), [("0.3.0", "."), ("0.8.0", "lab"), ("0.10.0", "course/lab")])
+@pytest.mark.parametrize(
+    ("release", "lab"), [("0.3.0", "."), ("0.8.0", "lab"), ("0.10.0", "course/lab"), ("0.11.0", "term/lab")]
+)
 def test_the_marker_of_a_lab_has_its_fields(tmp_path, release, lab):
     folder = unpack(release, tmp_path) / lab
     stored = json.loads((folder / "release.json").read_bytes())

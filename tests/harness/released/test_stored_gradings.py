@@ -16,6 +16,7 @@ import pytest
 from rich.console import Console
 
 from labrpc.errors import UsageError
+from raftlab.handed_in import is_handed_in
 from tester.base.course_parts import active_course
 from tester.course.grading.grades_database import Store
 from tester.course.grading.scores import PartScore, SubmissionScore
@@ -31,6 +32,7 @@ from tester.instructor.roster.changed_tests import outdated_results
 from tester.instructor.roster.migrate import open_store
 from tester.instructor.roster.semester_records import SemesterRecords, stored_course
 from tester.instructor.roster.todays_rules import CourseFile, _stamps
+from tester.instructor.similar.similar_code import GIVES_RAFT
 from tests.harness.courses import rules_in
 from tests.harness.own_pytest import run_tester
 from tests.harness.released.releases import assert_contains, hand_ins_of, rows_of, unpack
@@ -49,6 +51,7 @@ POINTS = {
     "0.7.0/term": {"ann": "48", "bo": "47.5"},
     "0.8.0/term": {"ann": "48", "bo": "49"},
     "0.9.0/term": {"ann": "48", "bo": "38"},
+    "0.11.0/term": {"ann": "60", "bo": "38"},
 }
 """Each stored grading, with the points that its release gave."""
 
@@ -102,6 +105,7 @@ def test_the_facts_of_a_grading_are_read_field_by_field(enter, course):
         read["course file"] = CourseFile.load(store)
         read["course stamps"] = {part: list(stamp) for part, stamp in _stamps(store, NO_COURSE).items()}
         read["policies"] = json.loads(store.fact(GRADED_POLICIES, "{}"))
+        read["given raft"] = bool(store.fact(GIVES_RAFT))
         assert store.suite == stored["suite"]
     rules = json.loads(stored["course"])
     late = rules.pop("late")  # the default for parts that have no rule of their own
@@ -169,7 +173,8 @@ def test_the_submissions_of_a_grading_are_read_field_by_field(enter, course):
 def test_the_outcomes_of_a_grading_are_read_field_by_field(enter, course):
     grades = enter(course)
     rows = rows_of(grades, f"SELECT outcomes.* FROM outcomes {PLANNED} ORDER BY digest, test, run")
-    reports = {zlib.decompress(data) for (data,) in rows_of(grades, f"SELECT data FROM artefacts {PLANNED}")}
+    files = rows_of(grades, f"SELECT data FROM artefacts {PLANNED} WHERE name != '.recorded'")
+    reports = {zlib.decompress(data) for (data,) in files}
     with open_store(grades) as store:
         outcomes = [outcome for digest in {row["digest"] for row in rows} for outcome in store.outcomes(digest)]
         assert {data for outcome in outcomes for data in store.artefacts(outcome.job).values()} == reports
@@ -293,6 +298,27 @@ def test_a_graded_part_keeps_the_runs_that_its_release_stored(enter, course):
     rules = with_stored_runs(rules_of(NO_COURSE, parts=["2A"]), NO_COURSE, grades)
 
     assert runs_by_test.items() <= {rule.test: rule.runs for rule in rules.tests}.items()
+
+
+def test_a_semester_knows_which_reports_show_the_code(enter):
+    with open_store(enter("0.11.0/term")) as store:
+        outcomes = [outcome for work in store.submissions() for outcome in store.outcomes(work.digest)]
+        recorded = {outcome.job.test: outcome.job for outcome in outcomes if outcome.is_recorded}
+        assert recorded.keys() == {"test_many_elections", "test_long_outage"}
+        assert not any(map(store.awaits_recording, recorded.values()))
+        assert b"raft/raft.py:301" in store.artefacts(recorded["test_many_elections"])["report.txt"]
+
+
+def test_a_semester_knows_the_folders_that_it_has_graded(enter):
+    enter("0.11.0/term")
+    assert is_handed_in(Path("../download/bo"))
+    assert not is_handed_in(Path("../elsewhere/bo"))
+
+
+def test_a_semester_keeps_its_calendar(enter):
+    enter("0.11.0/term")
+    due = rules_in(Path("course.toml")).as_json()["due"]
+    assert due == {"2A": "2030-09-23T23:59:00+02:00", "2B": "2030-10-07T23:59:00+02:00"}
 
 
 def test_a_term_tells_its_upload_from_an_export(enter):

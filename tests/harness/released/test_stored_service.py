@@ -85,6 +85,24 @@ def test_an_added_node_knows_how_it_joined_and_whom_it_has_seen(tmp_path):
 
 
 @pytest.mark.slow
+def test_new_nodes_still_wait_for_the_third_and_then_serve(tmp_path):
+    folder = unpack("0.11.0", tmp_path / "stored") / "service"
+    assert_contains(read_seen(folder / "node0"), json.loads((folder / "node0" / "seen.json").read_bytes()))
+    cluster = LocalCluster(tmp_path, 0, places={number: folder / f"node{number}" for number in range(2)})
+    try:
+        cluster.peers = [cluster.spare_address() for _ in range(3)]
+        cluster.start(0)
+        assert cluster.node(0).founding.awaited == [2]
+        cluster.start(1)
+        cluster.start(2)
+        with cluster.client(timeout=60) as client:
+            client.put("greeting", "hello", 0)
+            assert client.get("greeting")[:2] == ("hello", 1)
+    finally:
+        cluster.close()
+
+
+@pytest.mark.slow
 @pytest.mark.parametrize("release", FIRST_PORT)
 def test_the_nodes_start_again_and_the_added_one_leads(tmp_path, release):
     if not shutil.which("bwrap") or subprocess.run([*OWN_NETWORK, "true"], capture_output=True, check=False).returncode:
