@@ -12,6 +12,7 @@ import pytest
 
 from raftlab import handed_in
 from raftlab.handed_in import is_handed_in, note_sources
+from tester.clusters.run import Options
 from tester.engine import sandboxed
 from tests.harness.own_pytest import outside_of_pytest, run_tester
 from tests.harness.tester.course.handed_in import make_folder
@@ -200,6 +201,48 @@ def test_the_user_can_allow_a_tool_and_its_commands_keep_that(trace):
     code, printed = run(f"tester shrink test_votes --seed 1 --budget 3runs --solution {ANN} --allow-unsandboxed")
     assert (code, trace.exists()) == (0, True), printed
     assert re.search(r"--shrunk \S+ --allow-unsandboxed", printed)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    "command",
+    [
+        "tester replay test_votes --seed 1",
+        "tester replay test_one_server --seed 1",
+        "tester shrink test_votes --seed 1 --budget 3runs --allow-unsandboxed",
+        "pytest --seed 1",
+    ],
+)
+def test_the_saved_runs_of_a_submission_are_private(trace, command):
+    saved_runs = folder(".raftlab")
+    saved_runs.chmod(0o755)
+    subprocess.run(["git", "init", "-q"], check=True)
+
+    printed = run(f"{command} --solution={ANN}")[1]
+
+    assert list(saved_runs.glob("*/test_*")), printed
+    assert saved_runs.stat().st_mode & 0o777 == 0o700
+    assert not subprocess.check_output(["git", "status", "--porcelain", saved_runs])
+
+
+@pytest.mark.slow
+def test_a_run_of_raftlabs_own_test_is_saved_in_the_courses_folder(trace):
+    assert run(f"tester replay test_many_elections --seed 1 --solution {ANN}")[0] == 1
+    assert Path(".raftlab/failures/test_many_elections-seed-1/report.txt").is_file()
+    assert run("tester logs")[0] == 0
+
+
+def test_saved_runs_that_the_user_has_shared_stay_shared(trace):
+    sandboxed.confined(Options(solution=Path(ANN)), allow_unsandboxed=True)
+    Path(".raftlab").chmod(0o770)
+    sandboxed.confined(Options(solution=Path(ANN)), allow_unsandboxed=True)
+    assert Path(".raftlab").stat().st_mode & 0o777 == 0o770
+
+
+def test_no_run_of_a_submission_is_saved_through_a_link(trace, tmp_path):
+    Path(".raftlab").symlink_to(folder(tmp_path / "elsewhere"))
+    code, printed = run_tester("replay", "test_votes", "--seed", "1", "--solution", ANN, "--allow-unsandboxed")
+    assert (code, "is a link" in printed, list((tmp_path / "elsewhere").iterdir())) == (2, True, []), printed
 
 
 @pytest.mark.slow
