@@ -38,7 +38,7 @@ LOWEST = "--resolution", "lowest-direct"
 WITH_EXTRAS = [f"--extra={extra}" for extra in FOR_USERS]
 
 TESTS_OF_EXTRAS = [
-    "tests/harness/kvraft/service/metrics/test_metrics.py",
+    "tests/harness/kvraft/service/metrics",
     "tests/harness/kvraft/service/test_proto.py::test_health_and_reflection",
     "tests/harness/tester/instructor/roster/downloads/test_lists.py",
     "tests/harness/tester/instructor/spreadsheets/test_cells.py",

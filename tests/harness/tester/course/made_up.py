@@ -125,3 +125,11 @@ def a_class(size: int = 12, verdict: Callable[[int], str] | None = None) -> Made
         store.known[taken.digest] = known
     store.refused.append(Refusal("zz-broken", "submission.zip is no archive: its central directory is not there"))
     return store
+
+
+def a_class_of_one(verdict: str, statuses: list[Status] | None = None, name: str = "ada") -> MadeUpStore:
+    """A class of one, whose first test fails now and then."""
+    taken = submission(name)
+    known = [run for rule in COURSE.tests[1:] for run in outcomes(taken.digest, rule, [PASSED] * rule.runs)]
+    known += outcomes(taken.digest, COURSE.tests[0], statuses or [PASSED] * 17 + [FAILED] * 3, verdict)
+    return MadeUpStore([taken], [], {taken.digest: known})

@@ -7,7 +7,6 @@ import csv
 import functools
 import html
 import json
-import os
 import re
 import unicodedata
 from collections.abc import Callable
@@ -18,21 +17,17 @@ from pathlib import Path
 from typing import Any
 from urllib.parse import unquote
 
-import msgspec
 import openpyxl
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from labrpc.errors import HarnessError, UsageError
 from tester.base.pages.markup import tag
 from tester.course.settings.point_rules import LateRule
 from tester.course.submission.submission import Refusal
-from tester.instructor.results.results_folder import MADE, ResultsWriter
 from tester.instructor.results.write_results import write
 from tester.instructor.spreadsheets.safe_text import cell, plain
 from tests.harness.pages import HOSTILE, IN_LIGHT_AND_DARK
-from tests.harness.skips import NotApplicable
 from tests.harness.tester.course.made_up import (
     COURSE,
     FAILED,
@@ -40,6 +35,7 @@ from tests.harness.tester.course.made_up import (
     PASSED,
     MadeUpStore,
     a_class,
+    a_class_of_one,
     a_course,
     outcomes,
     submission,
@@ -51,10 +47,6 @@ WHO = ("\ufeffstudent", "submission", "handed in as", "status", "refused")
 """The texts in each line of class.csv, as a program reads it that does not expect a byte-order mark."""
 
 
-def _written(folder: Path) -> dict[str, bytes]:
-    return {path.relative_to(folder).as_posix(): path.read_bytes() for path in folder.rglob("*") if path.is_file()}
-
-
 def _results(folder: Path, name: str) -> dict[str, Any]:
     data: dict[str, Any] = json.loads((folder / "results-json" / f"{name}.json").read_text())
     return data
@@ -63,14 +55,6 @@ def _results(folder: Path, name: str) -> dict[str, Any]:
 def _rows(folder: Path) -> dict[str, dict[str, str]]:
     with (folder / "class.csv").open(encoding="utf-8", newline="") as file:
         return {row["submission"]: row for row in csv.DictReader(file)}
-
-
-def _one(verdict: str, statuses: list[Any] | None = None, name: str = "ada") -> MadeUpStore:
-    """A class of one, whose first test fails now and then."""
-    taken = submission(name)
-    known = [run for rule in COURSE.tests[1:] for run in outcomes(taken.digest, rule, [PASSED] * rule.runs)]
-    known += outcomes(taken.digest, COURSE.tests[0], statuses or [PASSED] * 17 + [FAILED] * 3, verdict)
-    return MadeUpStore([taken], [], {taken.digest: known})
 
 
 @pytest.fixture(scope="module")
@@ -93,7 +77,7 @@ def test_every_results_json_has_the_documented_fields_only(graded: Path) -> None
 
 
 def test_a_test_says_its_passes_verdict_and_replay_command(tmp_path: Path) -> None:
-    store = _one("no leader within 5.{run} s")
+    store = a_class_of_one("no leader within 5.{run} s")
     failed = next(run.job for run in store.outcomes(store.taken[0].digest) if run.status is FAILED)
     store.kept[failed] = {"report.txt": b"no leader\n  timeline\n"}
     seed = failed.seed
@@ -116,7 +100,7 @@ def test_a_test_says_its_passes_verdict_and_replay_command(tmp_path: Path) -> No
 
 
 def test_a_test_whose_points_are_pending_has_no_score(tmp_path: Path) -> None:
-    write(_one("no leader", [HARNESS] + [PASSED] * 19), COURSE, tmp_path)
+    write(a_class_of_one("no leader", [HARNESS] + [PASSED] * 19), COURSE, tmp_path)
 
     result = _results(tmp_path, "ada")
 
@@ -206,7 +190,7 @@ def test_who_has_no_total_is_not_in_the_distribution(tmp_path: Path) -> None:
 
 def test_all_say_alike_what_a_part_is_worth(tmp_path: Path) -> None:
     course = a_course([replace(rule, points=3.335) for rule in COURSE.tests if rule.part == "2A"])
-    store = _one("")
+    store = a_class_of_one("")
     store.refused.append(Refusal("bob", "it is empty"))
     write(store, course, tmp_path)
     perfect = _results(tmp_path, "ada")["extra_data"]["raftlab"]
@@ -341,113 +325,6 @@ def test_class_json_holds_what_the_results_say(graded: Path) -> None:
     assert data["refused"] == {"zz-broken": "submission.zip is no archive: its central directory is not there"}
 
 
-# ---------------------------------------------------------------------- the same bytes, ours alone
-
-
-@pytest.mark.slow
-def test_the_same_outcomes_give_the_same_bytes(tmp_path: Path) -> None:
-    first, again, other_times = a_class(), a_class(), a_class()
-    again.taken.reverse()
-    for digest, known in again.known.items():
-        again.known[digest] = known[::-1]
-    for digest, known in other_times.known.items():
-        other_times.known[digest] = [msgspec.structs.replace(run, cpu_s=run.cpu_s * 3, attempts=2) for run in known]
-    for store, folder in ((first, "a"), (again, "b"), (other_times, "c"), (first, "a")):
-        write(store, COURSE, tmp_path / folder)
-    written = _written(tmp_path / "a")
-    assert len(written) > 100
-    assert _written(tmp_path / "b") == written
-    assert _written(tmp_path / "c") == written
-
-
-@pytest.mark.slow
-def test_what_is_gone_is_removed_if_it_was_ours(tmp_path: Path) -> None:
-    store = a_class(4)
-    write(store, COURSE, tmp_path)
-    gone = tmp_path / "submissions" / "student-02"
-    changed = gone / "report.html"
-    changed.write_text("corrected by hand")
-    theirs = tmp_path / "submissions" / "student-01" / "remarks.txt"
-    theirs.write_text("talked to them")
-
-    del store.taken[1:3]
-    write(store, COURSE, tmp_path)
-
-    assert [path.name for path in gone.rglob("*")] == ["report.html"]
-    assert changed.read_text() == "corrected by hand"
-    assert [path.name for path in theirs.parent.rglob("*")] == ["remarks.txt"]
-    assert (tmp_path / "submissions" / "student-00" / "report.html").exists()
-
-
-def test_a_writing_that_was_killed_leaves_nothing_behind(tmp_path: Path) -> None:
-    with pytest.raises(KeyboardInterrupt), ResultsWriter(tmp_path) as tree:
-        tree.write("submissions/eve/results.json", b"{}")
-        raise KeyboardInterrupt
-    with (tmp_path / "made.log").open("a") as log:
-        log.write('["submissions/eve/rep')
-
-    write(_one(""), COURSE, tmp_path)
-
-    assert not (tmp_path / "submissions" / "eve").exists()
-    assert not (tmp_path / "made.log").exists()
-    assert not list(tmp_path.rglob(".new-*"))
-
-
-def test_removal_follows_no_link_out_of_the_results(tmp_path: Path) -> None:
-    out, elsewhere = tmp_path / "out", tmp_path / "elsewhere"
-    write(_one(""), COURSE, out)
-    (out / "submissions").rename(elsewhere)
-    (out / "submissions").symlink_to(elsewhere)
-
-    with ResultsWriter(out):
-        pass
-
-    assert (elsewhere / "ada" / "report.html").exists()
-    assert not (out / "class.csv").exists()
-
-
-def test_a_file_is_whole_or_as_it_was(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    with ResultsWriter(tmp_path) as tree:
-        tree.write("class.csv", b"old")
-
-    def full_disk(self: Path, target: Path) -> None:
-        raise OSError(28, "No space left on device")
-
-    monkeypatch.setattr(Path, "replace", full_disk)
-    with pytest.raises(UsageError, match="No space left"), ResultsWriter(tmp_path) as tree:
-        tree.write("class.csv", b"new")
-    assert (tmp_path / "class.csv").read_bytes() == b"old"
-    assert not list(tmp_path.glob(".new-*"))
-
-
-@pytest.mark.parametrize("path", ["../x", "/etc/x", "a/../../x", "", "a//b", ".", MADE, "a\\b"])
-def test_no_path_leads_out_of_the_results(tmp_path: Path, path: str) -> None:
-    with pytest.raises(HarnessError), ResultsWriter(tmp_path / "out") as tree:
-        tree.write(path, b"")
-    assert not (tmp_path / "x").exists()
-
-
-def test_an_artefact_with_a_path_for_a_name_is_refused(tmp_path: Path) -> None:
-    store = _one("no leader")
-    failed = next(run for run in store.outcomes(store.taken[0].digest) if run.status is FAILED)
-    store.kept[failed.job] = {"../../../x.html": b""}
-    with pytest.raises(HarnessError, match="not a valid name for a file"):
-        write(store, COURSE, tmp_path)
-
-
-@pytest.mark.skipif(os.geteuid() == 0, reason=NotApplicable("root may write anywhere"))
-def test_a_folder_that_cannot_be_written_is_the_users_mistake(tmp_path: Path) -> None:
-    tmp_path.chmod(0o500)
-    with pytest.raises(UsageError, match="cannot write results"):
-        write(_one(""), COURSE, tmp_path / "out")
-
-
-def test_a_file_in_the_way_is_the_users_mistake(tmp_path: Path) -> None:
-    (tmp_path / "out").write_text("")
-    with pytest.raises(UsageError, match="cannot write results"):
-        write(_one(""), COURSE, tmp_path / "out")
-
-
 # ---------------------------------------------------------------------- texts of submissions
 
 
@@ -475,12 +352,12 @@ def test_plain_texts_are_one_line_that_files_can_hold(text: str) -> None:
 @pytest.mark.slow
 @pytest.mark.parametrize("text", HOSTILE.values(), ids=HOSTILE.keys())
 def test_hostile_verdicts_stay_texts_on_every_page(tmp_path: Path, text: str) -> None:
-    store = _one(text)
+    store = a_class_of_one(text)
     failed = [run for run in store.outcomes(store.taken[0].digest) if run.status is FAILED]
     store.kept[failed[0].job] = {"report.txt": text.encode("utf-8", "surrogatepass")}
     store.taken[0] = replace(store.taken[0], notes=(text,))
     store.refused.append(Refusal("mallory", text))
-    harmless = _one("harmless")
+    harmless = a_class_of_one("harmless")
     harmless.kept[failed[0].job] = {"report.txt": b"harmless"}
     harmless.taken[0] = replace(harmless.taken[0], notes=("harmless",))
     harmless.refused.append(Refusal("mallory", "harmless"))
@@ -596,7 +473,7 @@ def test_one_that_does_not_start_does_not_say_which_tests_are_hard(tmp_path: Pat
 
 def test_the_report_says_what_points_are_given_for(tmp_path: Path) -> None:
     odd = replace(COURSE.tests[0], policy="threshold", threshold=0.85)
-    write(_one("no leader"), a_course([odd, *COURSE.tests[1:]]), tmp_path)
+    write(a_class_of_one("no leader"), a_course([odd, *COURSE.tests[1:]]), tmp_path)
     page = (tmp_path / "submissions" / "ada" / "report.html").read_text(encoding="utf-8")
     assert "This test earns its points if at least 85 % of its runs pass." in page
     assert "A test earns points in proportion to its runs that pass." in page
@@ -615,7 +492,7 @@ def test_an_empty_class_has_a_page(tmp_path: Path) -> None:
 
 
 def test_a_report_is_shown_and_cut_when_it_is_endless(tmp_path: Path) -> None:
-    store = _one("no leader")
+    store = a_class_of_one("no leader")
     failed = next(run for run in store.outcomes(store.taken[0].digest) if run.status is FAILED)
     store.kept[failed.job] = {"report.txt": b"line\n" * 100_000, "timeline.html": b"<p>"}
     write(store, COURSE, tmp_path)
@@ -667,7 +544,7 @@ def test_a_student_comes_from_the_class_to_a_failure_by_keyboard(
 
 @pytest.mark.slow
 def test_the_lanes_of_a_reports_diagram_have_no_gaps(tmp_path: Path, open_in_browser: Callable[..., Any]) -> None:
-    store = _one("no leader")
+    store = a_class_of_one("no leader")
     failed = next(run for run in store.outcomes(store.taken[0].digest) if run.status is FAILED)
     diagram = "┃──►│\n╏◄╌╌┊\n"
     store.kept[failed.job] = {"report.txt": diagram.encode()}
