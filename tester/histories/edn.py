@@ -270,6 +270,8 @@ def text_of(form: Any) -> str:
     """Formats a form as EDN for a message, and shortens it if it is long."""
     if isinstance(form, tuple):
         text = f"[{' '.join(map(text_of, form[:30]))}]"
+    elif isinstance(form, frozenset):
+        text = f"#{{{' '.join(sorted(map(text_of, form)))}}}"
     elif isinstance(form, dict):
         text = f"{{{', '.join(f'{text_of(key)} {text_of(value)}' for key, value in form.items())}}}"
     else:

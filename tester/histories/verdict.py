@@ -1,19 +1,20 @@
 """Checks a recorded history. Where the file is ambiguous, notes tell the user what the verdict assumes.
 
-No Jepsen file states a register's initial value. A history that is legal from nil needs none. If it is legal only from
-another value, the result is undecided until the user names the value. That goes for 0, at which many of Jepsen's tests
-start, and for any value that no client tried to write. To read any other value without its write is the mark of a
-faulty store, so that history is illegal, and a note only mentions the value. A note also suggests any other
-interpretation of the file that would make the history legal.
+No file states the registers' initial value. A history that is legal from nil needs none. If it is legal only from
+another value, the result is undecided until the user names the value. There is one exception: to read the value of a
+failed write is the mark of a faulty store, so that history is illegal, and a note only mentions the value. This does
+not go for 0, at which many of Jepsen's tests start. A note also suggests any other interpretation of the file that
+would make the history legal.
 """
 
 from __future__ import annotations
 
 import contextlib
+import math
 import time
-from collections.abc import Iterator, Sequence
+from collections.abc import Hashable, Iterator, Sequence
 from dataclasses import dataclass, field
-from typing import Any
+from typing import Any, NamedTuple
 
 from labrpc.errors import UsageError
 from tester.histories.edn import Symbol, read_forms, text_of
@@ -34,6 +35,11 @@ If the main check took more than half of this, they get twice its time instead.
 
 _MOST_BEGINNINGS = 3
 """How many of the values in a history are tried as the initial value."""
+
+
+class _KeyValue(NamedTuple):
+    key: Hashable
+    value: Any
 
 
 @dataclass(slots=True)
@@ -82,9 +88,10 @@ def judge(
     beginning = () if initial is None else (_parse_initial(known, initial, is_json=isinstance(recorded, History)),)
     began = time.perf_counter()
     verdict = _checked(history, known.make(*beginning), limit)
-    is_open = known.begins == "nil" and initial is None
-    if verdict.result is CheckResult.ILLEGAL and is_open and not isinstance(recorded, History):
-        verdict = _from_other_values(verdict, known, _plausible_beginnings(understood), limit)
+    failed_values: list[Any] = []
+    if verdict.result is CheckResult.ILLEGAL and known.begins == "nil" and initial is None:
+        plausible_values, failed_values = _possible_beginnings(understood)
+        verdict = _from_other_values(verdict, known, plausible_values, limit)
     verdict.seconds = time.perf_counter() - began
     verdict.notes += understood.notes
     if verdict.result is CheckResult.OK and verdict.is_vacuous:
@@ -96,7 +103,7 @@ def judge(
         verdict.notes.append(understood.unused)
     if verdict.result is CheckResult.ILLEGAL:
         brief = TimeLimit(limit.at_most(max(_HINTS_S, 2 * verdict.seconds)))
-        for value in _found(history.operations)[:_MOST_BEGINNINGS] if is_open else ():
+        for value in failed_values:
             if not brief.is_over and _checked(history, known.make(value), brief).result is CheckResult.OK:
                 verdict.notes.append(
                     f"It is linearizable if registers begin at {text_of(value)}; if they do, use --initial."
@@ -170,14 +177,13 @@ def _from_other_values(
     return best_fit
 
 
-def _plausible_beginnings(understood: Understood) -> list[Any]:
-    """Returns the values that operations found, and that may be the initial one: 0, and those that nobody offered."""
-    inputs = [*(operation.input for operation in understood.operations), *understood.failed_inputs]
-    offered_values = {value for input in inputs for value in _offered(input)}
-    found_values = _found(understood.operations)
-    never_offered = [value for value in found_values if value not in offered_values and value != 0]
-    zero = [0] if 0 in found_values else []
-    return [*zero, *never_offered[:_MOST_BEGINNINGS]]
+def _possible_beginnings(understood: Understood) -> tuple[list[Any], list[Any]]:
+    """Returns the values that may be the initial one: first the plausible ones, then those of failed writes."""
+    failed_writes = {write for input in understood.failed_inputs for write in _offered(input)}
+    found = _found_before_any_write(understood.operations)
+    plausible = dict.fromkeys(each.value for each in found if each not in failed_writes or each.value == 0)
+    failed = dict.fromkeys(each.value for each in found if each.value not in plausible)
+    return list(plausible)[:_MOST_BEGINNINGS], list(failed)[:_MOST_BEGINNINGS]
 
 
 def _placed(verdict: CheckedHistory) -> int:
@@ -185,26 +191,40 @@ def _placed(verdict: CheckedHistory) -> int:
     return sum(max(map(len, orders), default=0) for orders in verdict.check.info().partial_linearizations)
 
 
-def _compared(operation: Operation) -> Iterator[Any]:
+def _compared(operation: Operation) -> Iterator[_KeyValue]:
     """Yields the values that a register operation read or expected."""
     input, output = operation.input, operation.output
     if input.op == "cas":
-        yield input.expected
+        yield _KeyValue(input.key, input.expected)
     elif output is not None and input.op == "read":
-        yield output.value
+        yield _KeyValue(input.key, output.value)
     elif output is not None and input.op == "txn":
-        yield from (value for op, _, value in output.value if op == "read")
+        yield from (_KeyValue((input.key, key), value) for op, key, value in output.value if op == "read")
 
 
-def _offered(input: Any) -> Iterator[Any]:
+def _offered(input: Any) -> Iterator[_KeyValue]:
     """Yields the values that a register operation tried to write."""
     if input.op == "txn":
-        yield from (value for op, _, value in input.value if op == "write")
+        yield from (_KeyValue((input.key, key), value) for op, key, value in input.value if op == "write")
     elif input.op != "read":
-        yield input.value
+        yield _KeyValue(input.key, input.value)
 
 
-def _found(operations: Sequence[Operation]) -> list[Any]:
-    """Returns the distinct values other than nil that were read or expected, those of the earliest answers first."""
+def _found_before_any_write(operations: Sequence[Operation]) -> list[_KeyValue]:
+    """Returns the values other than nil that were read or expected before a write of their register had returned.
+
+    Only these can be the initial value. Those of the earliest answers come first.
+    """
+    written_at: dict[Hashable, float] = {}
+    for operation in operations:
+        output = operation.output
+        if operation.return_time is not None and output is not None and output.ok:
+            for key, _ in _offered(operation.input):
+                written_at[key] = min(operation.return_time, written_at.get(key, math.inf))
     in_order = sorted(operations, key=lambda operation: (operation.return_time is None, operation.call_time))
-    return list(dict.fromkeys(value for call in in_order for value in _compared(call) if value is not None))
+    return [
+        found
+        for operation in in_order
+        for found in _compared(operation)
+        if found.value is not None and operation.call_time <= written_at.get(found.key, math.inf)
+    ]

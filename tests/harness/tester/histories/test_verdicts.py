@@ -76,7 +76,6 @@ OPEN = {
         "begin at 3",
         "--initial=3",
     ),
-    "the value of a later write": (in_turn(":read 3", ":write 3"), 1, "begin at 3", "--initial=3"),
     "a failed cas": (
         in_turn(":write 7") + "0 :invoke :cas [7 8]\n0 :fail :cas [7 8]",
         0,
@@ -119,6 +118,19 @@ def test_what_the_file_leaves_open_is_said_with_the_option_that_decides(tester, 
 NEEDS_INITIAL = {
     "a read of 0": ("register", in_turn(":read 0"), "0"),
     "0 was also offered": ("register", "1 :invoke :write 0\n1 :fail :write 0\n" + in_turn(":read 0"), "0"),
+    "a later write": ("register", in_turn(":read 1", ":write 2", ":write 1"), "1"),
+    "a later cas": ("cas-register", in_turn(":cas [1 2]", ":cas [2 1]"), "1"),
+    "a failed write of another key": (
+        "multi-register",
+        "1 :invoke :txn [[:w :y 5]]\n1 :fail :txn [[:w :y 5]]\n" + in_turn(":txn [[:r :x 5]]"),
+        "5",
+    ),
+    "many other values come first": (
+        "multi-register",
+        in_turn(*(f":txn [[:{op} :x {value}]]" for value in range(5) for op in "wr"), ":txn [[:r :y 7]]"),
+        "7",
+    ),
+    "a set": ("register", in_turn(":read {:a #{1}}"), "{:a #{1}}"),
     "a text": ("register", in_turn(':read "a"', ":write 1"), '"a"'),
     "a cas": ("cas-register", in_turn(":cas [7 8]", ":read 8"), "7"),
     "a transaction": ("multi-register", in_turn(":txn [[:w :x 1] [:r :y 5]]"), "5"),
