@@ -40,6 +40,7 @@ def test_a_node_that_is_not_started_or_has_ended_shows_what_it_has(local):
     assert 'kv_ops_total{method="put",reason="none",status="ok"} 0.0' in text
     assert "process_cpu_seconds_total" in text
     assert "raft_role{" in scrape(endpoint.url)
+    assert "raft_role{" in scrape(f"{endpoint.url}?name[]=raft_role")
     over = threading.Event()
 
     def look() -> None:
