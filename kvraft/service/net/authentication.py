@@ -123,6 +123,8 @@ class Admission:
         is_possible = sender.isdigit() and (int(sender) >= settings.founding_size) == ("joined" in metadata)
         if problem := self._other_settings(metadata):
             return self._misfit(problem, context)
+        if is_possible and "joined" in metadata:
+            node.hear_from_added_node(int(sender))
         if not node.is_started:
             return _NOT_STARTED
         if is_possible and (refusal := self._former_member_refusal(sender, metadata, context)):
@@ -135,7 +137,7 @@ class Admission:
         if self.is_twin(int(sender), metadata.get("run")):
             problem = f"another process answers at the address of node {sender}: the caller may be a copy of it"
             return self._misfit(problem, context)
-        node.meets(int(sender), metadata.get("directory"))
+        node.meets(int(sender), metadata.get("directory"), is_waiting="waits" in metadata)
         return int(sender)
 
     def _other_settings(self, metadata: dict[str, Any]) -> str:

@@ -6,6 +6,9 @@ it remembers the directories of the others and refuses new ones (seen.py). So an
 others has accepted its connection, or has been removed from the cluster.
 
 Meanwhile, the node follows a leader if there is one, since that is how it learns of a removal.
+
+A cluster's only initial member has nobody to wait for, although the cluster may have grown. It therefore listens for a
+moment before it starts, because the nodes that were added keep calling it.
 """
 
 from __future__ import annotations
@@ -22,6 +25,9 @@ from labrpc import decode, encode
 from raft.messages import InstallSnapshotArgs, RequestVoteArgs, RequestVoteReply
 
 log = logging.getLogger("kvraft")
+
+LISTEN_SECONDS = 1.0
+"""How long the only initial member listens if its directory is new. Peers repeat their calls at least every 0.3 s."""
 
 
 class Founding(Listener):

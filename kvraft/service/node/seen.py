@@ -57,14 +57,21 @@ def lost_its_directory(peer: int) -> str:
     )
 
 
+def was_empty(data: Path, teller: int) -> str:
+    """Returns the message with which a node stops when `teller` shows it that it has lost its directory."""
+    return (
+        f"{data} was empty, but node {teller} knows this node with a log: it could vote twice, or lack what it "
+        f"acknowledged. Name or mount its directory; if that is lost, see kvraft member replace --help. If the cluster "
+        f"is to be new, stop all nodes, including node {teller}, and start them with empty directories"
+    )
+
+
 class Seen:
     """Reads, checks and updates the seen.json of one node. Nothing is written before `log_has` is called.
 
     Attributes:
         is_copy: whether this node seems to run from a copy of its directory: both its address and the directory's inode
             have changed since its last start. It is always false for an initial member.
-        metadata: what the node sends to peers: the id of its "directory", and a random id of this "run". The run's id
-            distinguishes this process from one that was started from a copy of the directory.
 
     Raises:
         UsageError: the record is damaged, or the log is another directory's.
@@ -81,12 +88,21 @@ class Seen:
                 f"that starts from it may vote twice, or lack what it acknowledged. Put its own log back; if that is "
                 f"lost, so is the node: see kvraft member replace --help"
             )
-        self.metadata = ("directory", record.directory), ("run", secrets.token_hex(8))
+        self._run = secrets.token_hex(8)
         inode = settings.data.stat().st_ino
         is_elsewhere = record.address not in ("", settings.address) and record.inode != inode
         self.is_copy = settings.has_joined and is_elsewhere
         if not self.is_copy:
             record.address, record.inode = settings.address, inode
+
+    @property
+    def metadata(self) -> tuple[tuple[str, str], ...]:
+        """What the node tells its peers: the ids of its "directory" and of this "run", and whether it still "waits".
+
+        The run's id distinguishes this process from one that was started from a copy of the directory.
+        """
+        waits = (("waits", "yes"),) if self.record.awaited else ()
+        return ("directory", self.record.directory), ("run", self._run), *waits
 
     def await_founders(self) -> None:
         """Makes an initial member that has never entered a term wait for the others, unless it has begun to do so."""
@@ -105,11 +121,16 @@ class Seen:
         """Whether `peer` is known to have had a data directory with an id other than `directory`."""
         return self.record.founders.get(peer, directory) != directory
 
-    def meet(self, peer: int, directory: str | None) -> bool:
+    def meet(self, peer: int, directory: str | None, *, is_waiting: bool) -> bool:
         """Records the directory of a founding member when it is first met. Returns whether `save` must be called.
 
         For nodes that were added, `kvraft serve --join` does the check.
+
+        Args:
+            is_waiting: whether `peer` still waits for other initial members.
         """
+        if is_waiting and self._settings.has_joined:  # those members may yet refuse its directory
+            return False
         if directory is None or peer >= self._settings.founding_size or peer in self.record.founders:
             return False
         self.record.founders = {**self.record.founders, peer: directory}  # another thread may be saving the old ones

@@ -12,6 +12,7 @@ from kvraft.rpc import Err
 from kvraft.service import Listener
 from kvraft.service.consensus.messages import PreVoteArgs, SuccessorVoteArgs, TimeoutNowArgs
 from labrpc import decode, encode
+from labrpc.errors import UsageError
 from raft.messages import RequestVoteArgs
 from tests.harness.kvraft.conftest import kvraft, on_loop
 from tests.harness.waiting import eventually
@@ -150,3 +151,58 @@ def test_a_waiting_node_follows_a_leader_and_stops_waiting_for_a_founder_that_is
 
     eventually(lambda: not cluster.node(2).founding.awaited)
     cluster.make_leader(2)
+
+
+def grow(cluster, number):
+    with cluster.client(timeout=60) as client:
+        client.change_members(add=cluster.spare_address())
+    cluster.join(number)
+    eventually(lambda: number in cluster.node(number).members.committed.voters)
+
+
+def test_the_only_founder_of_a_grown_cluster_does_not_start_with_an_empty_directory(local, monkeypatch):
+    cluster = local(1)
+    grow(cluster, 1)
+    with cluster.client(timeout=60) as client:
+        client.put("owner", "ann", 0)
+    cluster.stop(0)
+    monkeypatch.setattr("kvraft.service.node.node.LISTEN_SECONDS", 60)
+
+    for _ in range(2):
+        with pytest.raises(UsageError, match="was empty, but node 1 knows"):
+            cluster.start(0, data=cluster.folder / "not mounted")
+
+    cluster.start(0)
+    with cluster.client(timeout=60) as client:
+        assert client.get("owner") == ("ann", 1, Err.OK)
+
+
+def test_the_only_founder_stops_serving_an_empty_store_once_an_added_node_calls(local):
+    cluster = local(1)
+    grow(cluster, 1)
+    joined = cluster.node(1).settings
+    cluster.stop(1)
+    cluster.stop(0)
+    cluster.start(0, data=cluster.folder / "not mounted")
+    cluster.leader()
+
+    cluster.start(1, peers=joined.peers, founders=joined.founders)
+
+    eventually(cluster.node(0).failed.done)
+    assert "was empty" in str(cluster.node(0).failed.result())
+
+
+def test_an_added_node_does_not_remember_the_directory_of_a_founder_that_waits(local):
+    cluster = local()
+    cluster.stop(0)
+    grow(cluster, 3)
+    cluster.stop(1)
+    cluster.stop(2)
+
+    cluster.start(0, data=cluster.folder / "not mounted")
+    eventually(lambda: cluster.node(3).transport.is_connected(0))
+    cluster.stop(0)
+    cluster.start(0)
+
+    eventually(lambda: 0 in cluster.node(3).seen.record.founders)
+    assert cluster.node(3).seen.record.founders[0] == cluster.node(0).seen.record.directory
