@@ -24,6 +24,9 @@ SUBMISSIONS, RESULTS = "{part}/submissions", "grades"
 DATABASE, REPLAYED, SOURCES = "grades.sqlite", "replayed", "graded-folders.json"
 """Names in a results folder: its database, the folder of unpacked work, and the list that `note_sources` writes."""
 
+SAVED_RUNS = Path(".raftlab")
+"""Besides saved runs, this folder lists the graded folders whose results would not be found from its parent."""
+
 _MOST_BYTES = 1 << 20
 _HAS_GRADER = (Path(__file__).parents[1] / "tester" / "instructor").is_dir()
 
@@ -54,7 +57,7 @@ def _folders_around(*paths: Path) -> Iterable[Path]:
 
 def places_named_in(folder: Path) -> Iterator[Path]:
     """Yields the folders of handed-in work that a course or a grading in `folder` knows."""
-    places, results = [], [folder, folder / RESULTS]
+    places, results = _sources_of(folder / SAVED_RUNS), [folder, folder / RESULTS]
     if os.path.isfile(folder / COURSE_FILE):
         tables = _instructors_tables(folder / COURSE_FILE)
         own_results = _paths(folder, [RESULTS, *(table.get("results") for table in tables)])
@@ -70,7 +73,7 @@ def places_named_in(folder: Path) -> Iterator[Path]:
 
 
 def note_sources(results: Path, sources: Iterable[Path]) -> None:
-    """Makes the folders `sources` count as handed in, because the grading in `results` has read submissions there."""
+    """Makes the graded folders `sources` count as handed in, by a list in `results`, which may also be `SAVED_RUNS`."""
     real_results = results.resolve()
     folders = {*_sources_of(real_results), *(source.resolve() for source in sources)}
     paths = sorted(os.path.relpath(folder, real_results) for folder in folders)

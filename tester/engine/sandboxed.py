@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import contextlib
 import functools
 import sys
 from dataclasses import replace
@@ -10,14 +9,13 @@ from pathlib import Path
 
 from labrpc.base.systems import CAN_FORK
 from labrpc.errors import UsageError
-from raftlab.handed_in import is_handed_in
+from raftlab.handed_in import SAVED_RUNS, is_handed_in
+from tester.base.private_folder import hide_from_others
 from tester.base.shell_words import relative
 from tester.clusters.run import Options, protections
 from tester.engine.nearest_code import nearest_code, own_code
 
 ALLOW_UNSANDBOXED_HELP = "Run code that a student has handed in with your own permissions, instead of in the sandbox."
-
-_SAVED_RUNS = Path(".raftlab")
 
 
 def confined(options: Options, *, allow_unsandboxed: bool, unable: str = "") -> Options:
@@ -35,27 +33,15 @@ def confined(options: Options, *, allow_unsandboxed: bool, unable: str = "") -> 
     if code is None or not is_handed_in(code):
         return options
     if allow_unsandboxed:
-        _make_private(_SAVED_RUNS)
+        hide_from_others(SAVED_RUNS)
         return replace(options, allow_unsandboxed=True)
     if options.is_real:
         unable = "--clock real"
     if unable:
         raise refusal(code, f"{unable} does not work in the sandbox")
     demand_sandbox(code)
-    _make_private(_SAVED_RUNS)
+    hide_from_others(SAVED_RUNS)
     return replace(options, servers="processes", sandbox=True)
-
-
-def _make_private(folder: Path) -> None:
-    """Hides `folder` from git and from other users. Only the first call does so, so its owner can share it later."""
-    if folder.is_symlink():  # a submission can bring such a link along
-        raise UsageError(f"{folder} is a link, so the runs that are saved there may not be private; remove the link")
-    # In a folder that cannot be written, no run is saved either.
-    with contextlib.suppress(OSError):
-        folder.mkdir(exist_ok=True)
-        with (folder / ".gitignore").open("x", encoding="ascii") as patterns:
-            patterns.write("*\n")
-        folder.chmod(0o700)
 
 
 def demand_sandbox(code: Path) -> None:

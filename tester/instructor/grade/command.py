@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import contextlib
 import json
-import os
 from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass, fields, replace
 from decimal import Decimal
@@ -19,9 +18,7 @@ from rich.console import Console
 from labrpc.analysis.replay.recorded_inbox import this_python
 from labrpc.base.systems import demand_fork
 from labrpc.errors import UsageError
-from raftlab.handed_in import note_sources
 from tester.base.course_parts import FILE
-from tester.base.material import HARNESS_ROOT
 from tester.base.text import some
 from tester.course import commands
 from tester.course.commands import as_command, say, say_stopped, warn
@@ -45,7 +42,6 @@ from tester.course.settings.seeds import HiddenSeeds, Seeds, read_secret, read_s
 from tester.course.submission.submission import Refusal, Submission
 from tester.engine import sandboxed
 from tester.engine.interrupts import STOPPED, stops_on_sigterm
-from tester.engine.nearest_code import own_code
 from tester.engine.pool import Limits
 from tester.engine.run_inputs import InputWatch
 from tester.engine.worker_count import worker_count
@@ -53,6 +49,7 @@ from tester.instructor.course_folder.course_defaults import with_course_defaults
 from tester.instructor.course_folder.course_secret import WORK, guard_secret, ignore_results
 from tester.instructor.course_folder.stored_runs import with_stored_runs
 from tester.instructor.grade.cost_of_runs import cpu_time_sentence
+from tester.instructor.grade.graded_folders import note_graded_folders
 from tester.instructor.grade.record_reports import record, unrecorded_runs
 from tester.instructor.grade.request import GradeRequest
 from tester.instructor.release.drift import drift
@@ -117,7 +114,7 @@ def grade(out: Console, err: Console, request: GradeRequest) -> int:
     make_private(request.out)
     with open_store(request.out) as store, stops_on_sigterm():
         _keep_private(err, request)
-        _note_sources(request)
+        note_graded_folders(err, request)
         reminder = ""
         try:
             grading = _begin(err, store, request, rules, seeds, why_not)
@@ -150,16 +147,6 @@ def _keep_private(err: Console, request: GradeRequest) -> None:
     if request.hidden_seed_file is not None:
         guard_secret(err, request.course.path, request.hidden_seed_file)
     ignore_results(err, request.out)
-
-
-def _note_sources(request: GradeRequest) -> None:
-    """Makes the graded folders count as handed in, except for those that hold the instructor's own files."""
-    own = [request.out, request.course.path, request.course.instructor.place("lab"), own_code(), HARNESS_ROOT]
-    paths = (Path(name) for source in request.submissions for name in (source, source.rpartition("@")[0]) if name)
-    folders = [path.resolve() for path in paths if os.path.isdir(path)]
-    others = [folder for folder in folders if not any(path and path.resolve().is_relative_to(folder) for path in own)]
-    with commands.on_os_error(f"--out {request.out} cannot be written"):
-        note_sources(request.out, others)
 
 
 def _rules_for(err: Console, request: GradeRequest, seeds: Seeds | None) -> Rules:

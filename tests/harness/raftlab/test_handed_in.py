@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import contextlib
 import re
 import subprocess
 import sys
@@ -223,6 +224,31 @@ def test_the_saved_runs_of_a_submission_are_private(trace, command):
     assert list(saved_runs.glob("*/test_*")), printed
     assert saved_runs.stat().st_mode & 0o777 == 0o700
     assert not subprocess.check_output(["git", "status", "--porcelain", saved_runs])
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("cwd", "source", "out"),
+    [(".", "download", "results/7A"), (".", "download", "../results"), ("download", ".", "grades")],
+    ids=["results in a subfolder", "results elsewhere", "results among the submissions"],
+)
+def test_a_graded_folder_counts_wherever_its_results_are(cwd, source, out):
+    write_course(Path())
+    faulty_work("download/bo")
+    course, secret = Path("course.toml").resolve(), Path("secret").resolve()
+
+    with contextlib.chdir(cwd):
+        options = "--parts", "7A", "-n", "1", "--out", out, "--course", str(course), "--hidden-seed-file", str(secret)
+        code, printed = run_tester("grade", source, *options)
+
+    assert (code, is_handed_in(Path("download/bo")), is_handed_in(Path("tests"))) == (0, True, False), printed
+
+
+@pytest.mark.slow
+def test_a_replay_that_passes_names_the_command_for_its_own_output(trace):
+    faulty_work("7A/submissions/bo", "\nprint('by Bo')")
+    printed = run("tester replay test_one_server --seed 1 --solution 7A/submissions/bo")[1]
+    assert "by Bo" in run(re.search(r"tester logs \S+", printed)[0])[1]
 
 
 @pytest.mark.slow
