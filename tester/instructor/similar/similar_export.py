@@ -17,6 +17,7 @@ from collections.abc import Mapping, Sequence
 from pathlib import Path
 
 from labrpc.errors import UsageError
+from tester.base.private_folder import hide_from_others
 from tester.base.shell_words import command_line, quoted
 from tester.course.commands import on_os_error
 from tester.instructor.similar.similar_code import Comparison
@@ -25,7 +26,7 @@ from tester.instructor.spreadsheets.safe_text import cell
 
 
 def export(comparisons: Sequence[Comparison], folder: Path) -> list[str]:
-    """Writes a subfolder of `folder` for each comparison. Returns the shell commands that run the three detectors.
+    """Writes each comparison into the private `folder`. Returns the shell commands that run the three detectors.
 
     Raises:
         UsageError: `folder` is not empty, or cannot be written.
@@ -34,6 +35,7 @@ def export(comparisons: Sequence[Comparison], folder: Path) -> list[str]:
     with on_os_error(f"--export {folder} cannot be written"):
         if folder.exists() and (not folder.is_dir() or any(folder.iterdir())):
             raise UsageError(f"--export {folder} is not an empty folder; name a folder that is empty or does not exist")
+        hide_from_others(folder.resolve())
         for comparison in (compared for compared in comparisons if compared.works):
             top = folder / "-".join(comparison.parts)
             given = _write(top / "skeleton", comparison.skeleton)

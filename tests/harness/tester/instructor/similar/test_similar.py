@@ -224,6 +224,7 @@ def test_the_export_has_the_forms_of_the_three_programs_and_replaces_nothing(tmp
     for text in ("equal  ann and bob", "-bc x/2A-2B/skeleton x/2A-2B/submissions", "-b x/2A-2B/skeleton/raft.raft.py"):
         assert text in result.stdout
     top = tmp_path / "x" / "2A-2B"
+    assert (top.parent.stat().st_mode & 0o777, (top.parent / ".gitignore").read_text()) == (0o700, "*\n")
     assert sorted(each.name for each in (top / "submissions").iterdir()) == ["ann", "bob"]
     assert (top / "submissions" / "ann" / "raft.raft.py").read_bytes() == OWN["raft/raft.py"]
     assert b"raise NotImplementedError" in (top / "skeleton" / "raft.raft.py").read_bytes()
