@@ -79,6 +79,8 @@ def identity_in(row: SheetRow) -> Identity:
     names = [cells.get(column, "") for column in _NAMES]
     if row.first(_FIRST) and row.first(_LAST):
         names += [f"{row.first(_FIRST)} {row.first(_LAST)}", f"{row.first(_LAST)}, {row.first(_FIRST)}"]
+    elif not any(names):  # some people have only one name
+        names.append(row.first(_FIRST) or row.first(_LAST))
     ids = [(column, alike(cells.get(column, ""))) for column in _OTHERS if column != github.REPOSITORY]
     files = cells.get(github.REPOSITORY), gradescope.NAME in numbers and gradescope.folder_of(numbers[gradescope.NAME])
     return Identity(

@@ -17,8 +17,9 @@ from tester.instructor.platforms.owner import Owner
 from tester.instructor.roster import lateness
 from tester.instructor.roster.downloads.download_names import owners_in
 from tester.instructor.roster.downloads.one_for_each_student import HandIn, one_for_each_student
-from tester.instructor.roster.downloads.students_in_list import read_names
+from tester.instructor.roster.downloads.students_in_list import identity_in, read_names
 from tester.instructor.roster.semester_records import SemesterRecords
+from tester.instructor.spreadsheets.spreadsheet import SheetRow
 from tests.harness.courses import rules_from
 from tests.harness.tester.instructor.recorded import by_file, recorded
 from tests.harness.verdicts import golden, golden_error
@@ -411,3 +412,8 @@ def test_a_course_system_with_an_earlier_due_date_is_named(tmp_path, lateness, w
     assert (
         sum("an earlier due date" in text for text in warnings_of(tmp_path / "late.csv", content, ["ann"])) == warnings
     )
+
+
+@pytest.mark.parametrize(("first", "last"), [("Cy", ""), ("", "Cy")])
+def test_a_student_may_have_only_one_name(first, last):
+    assert identity_in(SheetRow("line 2", {"first name": first, "last name": last})).names == ("Cy",)
