@@ -24,6 +24,7 @@ from labrpc.base.host_names import host_title
 from labrpc.base.verdict import Verdict
 from labrpc.errors import RunLimitExceeded, UsageError
 from labrpc.virtual.step_machine import StepMachines
+from tester.base.shell_words import quoted
 from tester.clusters.run import Options, Plan, Run
 from tester.commands.replay.breakpoints import parse_break
 from tester.commands.replay.request import HARNESS_FAULT
@@ -222,6 +223,8 @@ def _passed(run: Run, item: pytest.Item, flags: _Flags) -> str:
         report = Report.of(evidence)
         write_run(flags.folder, evidence, dataclasses.replace(report, facts={**report.facts, "verdict": "it passes"}))
         lines.append(f"the run's journal and timeline are in {flags.folder}; open {flags.folder / 'timeline.html'}")
+        if report.printed:
+            lines.append(f"to see what the servers printed, run: tester logs {quoted(flags.folder)}")
         lines += report.omissions.lines()
     except OSError as error:
         lines.append(f"cannot save the run: {error}")
