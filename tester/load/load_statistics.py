@@ -65,6 +65,7 @@ class LoadStatistics:
     def __init__(self) -> None:
         self.outcomes: Counter[str] = Counter()
         self.seconds: list[Second] = []
+        self._first_call = inf
         # For each slot: the first and the last answer in it, and the earliest answer to an operation called in it.
         self._first, self._last, self._earliest = array("d"), array("d"), array("d")
         # For each slot: the number of answers in it, and the longest duration among them.
@@ -73,6 +74,7 @@ class LoadStatistics:
     def count(self, outcome: str, due: float, called: float, returned: float | None) -> None:
         """Counts an operation that has ended. `returned` is None if it got no answer."""
         self.outcomes[outcome] += 1
+        self._first_call = min(self._first_call, called)
         self._second(called).count_call(waited=called - due)
         if returned is None:
             self._second(called).failed += 1
@@ -109,7 +111,9 @@ class LoadStatistics:
         """Returns the length in seconds of the longest period without an answer that overlaps [begin, end]."""
         first, last = self._first, self._last
         index = min(int(begin / SLOT_SECONDS), len(first) - 1)
-        before = 0.0
+        before = self._first_call if self.outcomes else 0.0
+        if end < before:  # no answer is missing until somebody has asked
+            return 0.0
         for slot in range(index, -1, -1):
             found = last[slot] if last[slot] <= begin else first[slot] if first[slot] <= begin else -inf
             if found > -inf:

@@ -114,7 +114,7 @@ def over_time(outcome: Outcome, noun: str, marks: Sequence[Mark] = ()) -> Markup
     group = max(math.ceil(len(outcome.series) / MOST_POINTS), 1)
     bands = _bands(outcome.happened, seconds)
     drawings = {"faults, and the leader": (_roles(outcome, seconds, noun), _roles_height(outcome))}
-    for title, lines in _lines_by_title(outcome, group).items():
+    for title, lines in _lines_by_title(outcome, group, seconds).items():
         drawings[title] = _lines(lines, seconds, group, bands), CHART_HEIGHT + 20
     figures = [_legend(marks)]
     for title, (drawing, height) in drawings.items():
@@ -122,11 +122,15 @@ def over_time(outcome: Outcome, noun: str, marks: Sequence[Mark] = ()) -> Markup
     return join(figures)
 
 
-def _lines_by_title(outcome: Outcome, group: int) -> dict[str, Sequence[_Line]]:
-    """Returns the lines of each chart. Each value covers `group` seconds."""
+def _lines_by_title(outcome: Outcome, group: int, seconds: float) -> dict[str, Sequence[_Line]]:
+    """Returns the lines of each chart, which ends at `seconds`. Each value covers `group` seconds."""
     series = outcome.series
     parts = [series[start : start + group] for start in range(0, len(series), group)]
     done = [sum(second[0] for second in part) / len(part) for part in parts]
+    if seconds < len(series):
+        # A failure has cut the last second short. That piece alone may be too short for a rate.
+        start = max(len(parts) - 2, 0) * group
+        done[-1] = sum(second[0] for second in series[start:]) / (seconds - start)
     failed = [float(sum(second[1] for second in part)) for part in parts]
     # A second without an answer has no latency. A value of 0 would make a hang look quick.
     p50 = [1e3 * max(second[2] for second in part) or None for part in parts]

@@ -26,7 +26,7 @@ from tester.plugin.report import verdict_alone
 
 _TIME_LIMITS = CALLS_RETURN, APPLIED_IN_TIME, LEADER_IN_TIME, CONVERGES, RUN_LIMIT, RUN_BUDGET
 _IDLE_SECONDS = 5
-"""Servers that have neither saved nor applied anything for so long are stuck, and not overloaded."""
+"""Servers that have done no work for so long are stuck, and not overloaded."""
 _NO_VERDICT = 2
 
 _exit_key = pytest.StashKey[int]()

@@ -62,7 +62,7 @@ class Stage:
             "saves".
         backlog: the number of operations that waited for a free client, at the end of each second.
         call_by_client: the operations that have no answer yet.
-        last_work_at: when a server last saved its state or applied an entry.
+        last_work_at: when a server last applied an entry, or else saved its state if the settings may delay commits.
     """
 
     def __init__(self, run: Run, settings: Settings) -> None:
@@ -88,7 +88,8 @@ class Stage:
         for server in self.cluster.names:
             self._note_role(server)
         self.cluster.journal.subscribe(self._on_event, [Sent, Saving, Booted, Stopped])
-        self.cluster.journal.subscribe(self._on_work, [Saving, Applied])
+        # A Raft that never commits keeps saving too, because the clerks repeat their requests.
+        self.cluster.journal.subscribe(self._on_work, [Saving, Applied] if settings.may_delay_commits else [Applied])
 
     @property
     def servers(self) -> list[ServerState]:
@@ -99,6 +100,11 @@ class Stage:
     def waiting(self) -> int:
         """The number of operations that are due, but that no client has begun."""
         return max(bisect_right(self._due_times, self.cluster.now) - self._begun, 0)
+
+    @property
+    def never_begun(self) -> list[float]:
+        """The times at which those operations were due that still waited for a client when the run ended."""
+        return [due for due in self._due_times[self._begun :] if due < self.ended_at]
 
     def play(self) -> None:
         """Runs the load and the faults, and then checks that the cluster is whole again.

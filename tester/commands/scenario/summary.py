@@ -10,7 +10,7 @@ from typing import NamedTuple
 from labrpc.base.histogram import Histogram, merged
 from tester.clusters.raft_cluster import ELECTION_TIMEOUT
 from tester.commands.scenario.settings import MOST_OPERATIONS, OFFERED
-from tester.commands.scenario.stage import Call, Stage
+from tester.commands.scenario.stage import Stage
 from tester.load.backlog import Backlog
 from tester.load.outcome import Outcome
 from tester.load.plans import SCENARIOS
@@ -157,21 +157,23 @@ def _settings_line(stage: Stage) -> str:
 
 def _speed(stage: Stage, outcome: Outcome) -> Table:
     unanswered = list(stage.call_by_client.values())
+    # While all clients hang, further operations queue behind them.
+    due_times = [*(call.due for call in unanswered), *(stage.never_begun if unanswered else ())]
     fault_free_rate, whole_rate = outcome.throughput
     rows = []
     if fault_free := _fault_free_seconds(stage):
-        waiting = [call for call in unanswered if call.called < fault_free[-1] + 1]
+        waiting = [call.due for call in unanswered if call.called < fault_free[-1] + 1]
         rows.append(("without a fault", f"{fault_free_rate:,.0f} op/s", *_latencies(stage, outcome.times, waiting)))
-    rows.append(("whole run", f"{whole_rate:,.0f} op/s", *_latencies(stage, outcome.whole_times, unanswered)))
+    rows.append(("whole run", f"{whole_rate:,.0f} op/s", *_latencies(stage, outcome.whole_times, due_times)))
     return Table(("", "answers", "p50", "p99", "slowest"), rows)
 
 
-def _latencies(stage: Stage, answered: Histogram, unanswered: Sequence[Call]) -> list[str]:
-    """Returns p50, p99 and the maximum. One that the waits of unanswered operations raise is only a lower bound."""
+def _latencies(stage: Stage, answered: Histogram, due_times: Sequence[float]) -> list[str]:
+    """Returns p50, p99 and the maximum. One that unanswered operations with `due_times` raise is only a lower bound."""
     with_waits = merged([answered])
-    for call in unanswered:
-        if stage.ended_at > call.due:
-            with_waits.add(stage.ended_at - call.due)
+    for due in due_times:
+        if stage.ended_at > due:
+            with_waits.add(stage.ended_at - due)
     cells = []
     for percent in (50, 99, 100):
         if with_waits.percentile(percent) > answered.percentile(percent):

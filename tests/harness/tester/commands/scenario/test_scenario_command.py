@@ -16,7 +16,7 @@ from tester.judge.progress import APPLIED_IN_TIME
 from tests.harness.conftest import ROOT
 from tests.harness.own_pytest import outside_of_pytest, run_tester
 from tests.harness.pages import Page, assert_loads_nothing
-from tests.harness.solutions import NOT_OF_THE_LAB, plant_mutant
+from tests.harness.solutions import NOT_OF_THE_LAB, changed_reference, plant_mutant
 from tests.harness.verdicts import golden
 
 SMALL = "--seconds", "7", "--rate", "20", "--clients", "3", "--nodes", "3"
@@ -121,6 +121,18 @@ def test_busy_servers_under_a_heavy_load_are_not_blamed_for_a_time_limit(monkeyp
     assert result[0] == code
     assert f" {label}  leader-churn" in result[1]
     assert ("too late" in result[1]) is (label == "FAILED")
+
+
+@pytest.mark.slow
+def test_a_raft_that_never_commits_is_not_called_overloaded(tmp_path):
+    advance = "    def _advance_commit_locked(self) -> None:\n"
+    changed_reference(tmp_path / "mine", advance, f"{advance}        return\n")
+    load = "--seconds", "7", "--nodes", "3", "--rate", "0", "--clients", "1"
+
+    with mock.patch("tester.plugin.report._keep", return_value=[]):
+        code, printed = run_tester("scenario", "leader-churn", "--fast", "--solution", "mine", *load)
+
+    assert (code, " FAILED  leader-churn" in printed) == (1, True), printed
 
 
 @pytest.mark.slow

@@ -13,12 +13,14 @@ import pytest
 
 from tests.harness.conftest import ROOT
 from tests.harness.own_pytest import run_tester
+from tests.harness.pages import LAPTOP, chart_texts, settle
 from tests.harness.solutions import changed_reference
 
 pytestmark = pytest.mark.slow
 
 PRINTED = "<b>elected</b>"
 ON_TIMEOUT = "    def _election_timeout_locked(self) -> None:\n"
+NO_ELECTION = "if self.current_term: return self._reset_election_timer_locked()"
 
 
 class Finished(NamedTuple):
@@ -47,8 +49,7 @@ def passed(tmp_path_factory):
 @pytest.fixture(scope="module")
 def hung(tmp_path_factory):
     """Nobody is elected after term 1, so the second fault finds no leader. The run fails 30 s after the load."""
-    no_election = "if self.current_term: return self._reset_election_timer_locked()"
-    return finished(tmp_path_factory.mktemp("hung #1"), no_election, 1, "--seconds", "10", "--clients", "2")
+    return finished(tmp_path_factory.mktemp("hung #1"), NO_ELECTION, 1, "--seconds", "10", "--clients", "2")
 
 
 def cells_of(page, title: str) -> list[str]:
@@ -81,6 +82,7 @@ def test_operations_that_hang_are_unanswered_and_slow(open_in_browser, hung):
 
     assert re.fullmatch(r"\d+ answered, 2 unanswered, \d+ never begun", *cells_of(page, "never begun"))
     assert re.fullmatch(r"> 3\d,\d{3} ms", cells_of(page, "whole run")[-1])
+    assert re.fullmatch(r"> 3\d,\d{3} ms", cells_of(page, "whole run")[1]), "most operations were never begun"
     assert cells_of(page, "1: ")[-1] == "never"
     assert page.locator("figure", has_text="operations without an answer").count() == 1
 
@@ -128,3 +130,18 @@ def test_the_page_fits_a_phone(open_in_browser, hung):
     page.set_viewport_size({"width": 380, "height": 800})
 
     assert page.evaluate("document.documentElement.scrollWidth") == 380
+
+
+def test_the_verdicts_clerk_is_in_view_with_the_servers_among_many_clerks(open_in_browser, tmp_path):
+    run = finished(tmp_path, NO_ELECTION, 1, "--seconds", "7", "--clients", "30", "--seed", "2")
+    guilty_clerk = re.search(r"clerk \d+(?= did not return)", run.terminal)[0]
+    page = open_in_browser(next(tmp_path.glob(".raftlab/failures/*/timeline.html")))
+    page.set_viewport_size(LAPTOP)
+    page.locator("html[data-ready]").wait_for()
+
+    page.keyboard.press("o")
+    settle(page)
+
+    lanes = [each.text for each in chart_texts(page) if re.fullmatch(r"(server|clerk) \d+", each.text)]
+    assert guilty_clerk != "clerk 0", "its lane would come first anyway"
+    assert lanes[lanes.index("server 2") + 1] == guilty_clerk
