@@ -249,7 +249,8 @@ if (!data.partitions.length || !count) {
   numbers.sort((a, b) => culprits(a) - culprits(b) || rank[verdicts[a]] - rank[verdicts[b]] || a - b);
   element("partition").replaceChildren(...numbers.map((number) => {
     const part = data.partitions[number];
-    return new Option(`${VERDICTS[part.verdict]} ${part.name} (${part.call.length} operations)`, number);
+    const size = part.call.length === 1 ? "1 operation" : `${part.call.length} operations`;
+    return new Option(`${VERDICTS[part.verdict]} ${part.name} (${size})`, number);
   }));
   element("partition-label").hidden = data.partitions.length < 2;
   if (data.contradiction) listContradiction();

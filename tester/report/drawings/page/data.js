@@ -93,7 +93,7 @@ for (let i = 0; i < calls.count; i++) {
   calls.end[i] = data.calls.took[i] === null ? Infinity : calls.start[i] + data.calls.took[i];
 }
 
-const UNENDED = data.is_live ? " …" : " … never returned";
+const UNENDED = data.is_live ? " …" : " … had not returned";
 const callText = (call) =>
   `${texts[calls.text[call]]}${calls.end[call] === Infinity ? UNENDED : ` → ${texts[calls.result[call]]}`}`;
 

@@ -81,6 +81,8 @@ function layOut() {
   const ofBars = withLane.reduce((sum, host) => sum + intervalRoom(host) + lockRoom(host), 0);
   const room = height - AXIS - networkHeight - clerks.length * CLERK - ofBars
     - new Set(servers.map(groupOf).filter(Boolean)).size * GROUP_BAND;
+  // If the lanes do not fit, the verdict's clerks come first, so that they are in view together with the servers.
+  if (room < servers.length * SERVER_LEAST) clerks.sort((a, b) => guiltyHosts.includes(b) - guiltyHosts.includes(a));
   const laneHeight = clamp(Math.floor(room / Math.max(1, servers.length)), SERVER_LEAST, SERVER_MOST);
   const aside = servers.filter((host) => marks.length && !markedHosts.has(host) && !intervalRoom(host));
   const spare = room - (servers.length - aside.length) * laneHeight;
