@@ -34,7 +34,8 @@ class Founding(Listener):
     """Stands between a node's Raft and its `transport`. While the node waits, no request for a vote passes either way.
 
     Args:
-        is_removed: returns whether the removal of a node is committed.
+        is_removed: returns whether the log has a node's removal. Waiting for its commit could last for ever, because
+            the removed node may have left, and the next leader may need this node's vote.
     """
 
     def __init__(self, seen: Seen, log_store: LogStore, transport: Sender, is_removed: Callable[[int], bool]) -> None:

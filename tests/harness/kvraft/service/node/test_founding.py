@@ -206,3 +206,24 @@ def test_an_added_node_does_not_remember_the_directory_of_a_founder_that_waits(l
 
     eventually(lambda: 0 in cluster.node(3).seen.record.founders)
     assert cluster.node(3).seen.record.founders[0] == cluster.node(0).seen.record.directory
+
+
+def test_a_waiting_node_stops_waiting_for_a_founder_whose_removal_is_not_committed_yet(local):
+    cluster = not_started(local)
+    cluster.start(0)
+    cluster.start(1)
+    cluster.start(2, dial={0: cluster.spare_address()})
+    cluster.make_leader(0)
+    eventually(lambda: cluster.node(2).raft.leader_id == 0 and cluster.node(2).founding.awaited == [0])
+
+    with cluster.client(timeout=60) as client:
+        client.put("k", "v", 0)
+    cluster.stop(1)
+
+    async def remove_the_leader():  # the client's command would first wait for node 1
+        cluster.node(0).raft.change_members(lambda members: members.removing(0))
+
+    on_loop(remove_the_leader())
+
+    eventually(lambda: not cluster.node(2).founding.awaited)
+    assert not cluster.node(2).members.committed.has_removed(0)
