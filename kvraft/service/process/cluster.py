@@ -22,6 +22,7 @@ from rich.text import Text
 from kvraft.service.client import Client
 from kvraft.service.node.settings import check_reads
 from kvraft.service.process.display import console, status_lines, status_table
+from kvraft.service.process.options import Access
 from kvraft.service.process.signals import stopped_by_signals, wait_or_kill
 from kvraft.service.process.survey import Survey
 from kvraft.service.process.temporary_folder import data_folder
@@ -59,7 +60,13 @@ class Cluster:
 
 
 def run_cluster(
-    nodes: int, data: Path | None, *, reads: str = "index", seconds: float | None = None, metrics_port: int = 0
+    nodes: int,
+    data: Path | None,
+    access: Access,
+    *,
+    reads: str = "index",
+    seconds: float | None = None,
+    metrics_port: int = 0,
 ) -> int:
     """Runs a cluster until Ctrl-C or SIGTERM, or for `seconds`. Returns the exit code.
 
@@ -67,12 +74,15 @@ def run_cluster(
     `seconds` are over, it gets up to `START_SECONDS` more. If it still cannot serve then, the code is 1.
 
     Args:
+        access: the credentials of the nodes, and of the client that asks for their state.
         metrics_port: the port of node 0's metrics, or 0 for no metrics. Node i uses `metrics_port + i`.
 
     Raises:
-        UsageError: `data` holds a cluster of another size, or cannot be created; a port is invalid or taken.
+        UsageError: `data` holds a cluster of another size, or cannot be created; a port is invalid or taken; a
+            credential cannot be read.
     """
     check_reads(reads)
+    credentials = access.for_client()
     metrics_ports = range(metrics_port, metrics_port + nodes) if metrics_port else range(0)
     reserved_for_metrics(metrics_ports).close()  # only a check, since these nodes are never restarted
     if data is not None:
@@ -86,8 +96,8 @@ def run_cluster(
     with stopped_by_signals(stop), data_folder(data, "kvraft-") as (folder, holds), node_ports(nodes) as ports:
         peers = [f"127.0.0.1:{port}" for port in ports]
         with (
-            node_processes(folder, peers, ["--reads", reads], metrics_ports, holds) as processes,
-            Client(peers) as client,
+            node_processes(folder, peers, ["--reads", reads, *access.for_node()], metrics_ports, holds) as processes,
+            Client(peers, **credentials) as client,
         ):
             cluster = Cluster(peers, processes, folder)
             problem = _show(client, cluster, seconds, metrics_ports, stop)

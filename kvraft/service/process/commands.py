@@ -275,7 +275,9 @@ def serve(
     raise typer.Exit(code)
 
 
+@with_access
 def cluster(
+    access: Access,
     nodes: Annotated[int, typer.Option(help="The number of nodes.", metavar="N", min=1, max=15)] = 3,
     data: Annotated[
         Path | None,
@@ -318,7 +320,7 @@ def cluster(
     from kvraft.service.process.cluster import run_cluster  # imports rich, which nodes do not need
 
     with _errors():
-        code = run_cluster(nodes, data, reads=reads, seconds=seconds, metrics_port=metrics_port)
+        code = run_cluster(nodes, data, access, reads=reads, seconds=seconds, metrics_port=metrics_port)
     raise typer.Exit(code)
 
 

@@ -47,6 +47,10 @@ class Access:
         token = read_token(self.token_file)
         return {"token": token, "authority": self.tls_ca, "certificate": self.tls_cert, "key": self.tls_key}
 
+    def for_node(self) -> list[str]:
+        """Returns these options as arguments of `kvraft serve`."""
+        return [f"--{name.replace('_', '-')}={path}" for name, path in vars(self).items() if path is not None]
+
     def connect(self, nodes: str, timeout: float) -> Client:
         """Returns a client with these options. Raises UsageError if an option is invalid."""
         if not timeout >= 0:  # nan, too

@@ -19,6 +19,7 @@ from kvraft.service.metrics import node_gauges
 from kvraft.service.metrics.metrics import NodeMetrics
 from kvraft.service.metrics_endpoint import MetricsEndpoint
 from kvraft.service.process.cluster import run_cluster
+from kvraft.service.process.options import Access
 from labrpc.errors import UsageError
 from tests.harness.kvraft.conftest import kvraft_process
 from tests.harness.kvraft.service.metrics.metered_nodes import alone, scrape, watched
@@ -142,9 +143,9 @@ def test_a_port_that_is_taken_is_said_before_anything_is_touched(tmp_path, unuse
         assert f"kvraft: cannot show metrics on 127.0.0.1:{port}: Address already in use" in done.stderr
         assert not data.exists()
         with pytest.raises(UsageError, match=f"port {port}: Address already in use; choose another --metrics-port"):
-            run_cluster(1, data, metrics_port=port)
+            run_cluster(1, data, Access(), metrics_port=port)
     with pytest.raises(UsageError, match=r"port 65536: it is not in 1\.\.65535"):
-        run_cluster(3, data, metrics_port=65534)
+        run_cluster(3, data, Access(), metrics_port=65534)
     assert not data.exists()
 
 

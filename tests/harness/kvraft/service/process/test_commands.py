@@ -17,6 +17,7 @@ from kvraft.rpc import Err
 from kvraft.service import Client, Unavailable
 from tester.porcupine import CheckResult, KvInput, KvOutput, Operation, check_operations, kv_model
 from tests.harness.kvraft.conftest import ROOT, environment, kvraft, processes_of
+from tests.harness.kvraft.service.certificates import make_authority, make_certificate
 from tests.harness.waiting import eventually
 
 READS = ("index", "lease", "log")
@@ -238,6 +239,24 @@ def test_a_cluster_in_one_command(tmp_path, patient_clients):
     done = kvraft("cluster", "--nodes", "5", "--data", str(tmp_path / "data"))
     assert done.returncode == 2
     assert "holds a cluster of 3 nodes, not of 5" in done.stderr
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("is_exported", [True, False], ids=["exported", "options"])
+def test_a_cluster_in_one_command_uses_the_token_and_certificates(tmp_path, monkeypatch, is_exported):
+    (tmp_path / "token").write_text("secret\n")
+    authority = make_authority(tmp_path)
+    certificate, key = make_certificate(authority, "node")
+    files = {"token-file": tmp_path / "token", "tls-ca": authority, "tls-cert": certificate, "tls-key": key}
+    options = []
+    for name, path in files.items():
+        if is_exported:
+            monkeypatch.setenv(f"KVRAFT_{name.upper().replace('-', '_')}", str(path))
+        else:
+            options += [f"--{name}", str(path)]
+    done = kvraft("cluster", "--nodes", "1", "--seconds", "0", *options)
+    assert done.returncode == 0, done.stderr
+    assert "leader" in done.stdout
 
 
 @pytest.mark.slow

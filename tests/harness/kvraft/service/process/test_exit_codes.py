@@ -11,6 +11,7 @@ from kvraft.rpc import Err
 from kvraft.service import Client, Unavailable
 from kvraft.service import kvraft_pb2 as pb
 from kvraft.service.process import cluster as cluster_command
+from kvraft.service.process.options import Access
 from kvraft.service.process.survey import Survey
 from tests.harness.kvraft.conftest import kvraft
 from tests.harness.verdicts import golden
@@ -171,4 +172,4 @@ def test_the_exit_code_of_a_cluster(monkeypatch, tmp_path, running, stopped, ans
     for name, value in (("node_processes", processes), ("Client", client), ("START_SECONDS", 0.0)):
         monkeypatch.setattr(cluster_command, name, value)
     (tmp_path / "node-0.log").touch()
-    assert cluster_command.run_cluster(1, tmp_path, seconds=0) == code
+    assert cluster_command.run_cluster(1, tmp_path, Access(), seconds=0) == code
