@@ -25,7 +25,7 @@ DATABASE, REPLAYED, SOURCES = "grades.sqlite", "replayed", "graded-folders.json"
 """Names in a results folder: its database, the folder of unpacked work, and the list that `note_sources` writes."""
 
 SAVED_RUNS = Path(".raftlab")
-"""Besides saved runs, this folder lists the graded folders whose results would not be found from its parent."""
+"""Besides saved runs, this folder lists the graded folders whose results are not in the default place."""
 
 _MOST_BYTES = 1 << 20
 _HAS_GRADER = (Path(__file__).parents[1] / "tester" / "instructor").is_dir()

@@ -8,7 +8,7 @@ from pathlib import Path
 
 from rich.console import Console
 
-from raftlab.handed_in import SAVED_RUNS, is_handed_in, note_sources
+from raftlab.handed_in import RESULTS, SAVED_RUNS, note_sources
 from tester.base.material import HARNESS_ROOT
 from tester.base.private_folder import hide_from_others
 from tester.course.commands import on_os_error, warn
@@ -17,7 +17,7 @@ from tester.instructor.grade.request import GradeRequest
 
 
 def note_graded_folders(err: Console, request: GradeRequest) -> None:
-    """Lists the graded folders in the results, and also in the course's folder if it does not name those results.
+    """Lists the graded folders in the results, and also in the course's folder unless these are its default results.
 
     Raises:
         UsageError: the results folder cannot be written.
@@ -31,10 +31,10 @@ def note_graded_folders(err: Console, request: GradeRequest) -> None:
     with on_os_error(f"--out {request.out} cannot be written"):
         folders = [folder for source in sources for folder in _without(own_paths, source)]
         note_sources(request.out, folders)
-    if overlooked := [folder for folder in folders if not is_handed_in(folder)]:
+    if folders and request.out.resolve() != (home / RESULTS).resolve():
         hide_from_others(home / SAVED_RUNS)
         try:
-            note_sources(home / SAVED_RUNS, overlooked)
+            note_sources(home / SAVED_RUNS, folders)
         except OSError as error:
             warn(err, f"cannot write {home / SAVED_RUNS} ({error.strerror}), so replay this work only with --student")
 
