@@ -99,6 +99,7 @@ class Loader:
         executing: AbstractContextManager[object] | None = None,
     ) -> None:
         adapt_standard_modules()
+        python_internals.keep_traceback_from_importing()
         self._host = host
         self._bundle = bundle
         # The part of the bundle that this host sees. `search_first` may narrow it.

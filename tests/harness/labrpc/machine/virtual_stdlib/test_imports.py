@@ -211,3 +211,17 @@ def test_hosts_share_no_module_and_no_counter(run: Run) -> None:
     assert second.lines[1].endswith("0 Thread-1 (print)")
     assert first.host.loader.modules["threading"] is not second.host.loader.modules["threading"]
     assert not hasattr(sys.modules["threading"], "mark")
+
+
+@pytest.mark.parametrize(
+    "statement", ["import only_here.typo", "from only_here.log import TREM", "import only_here.core.typo", "import a.b"]
+)
+def test_describing_a_failed_import_runs_no_code_outside_the_host(run: Run, statement, tmp_path, monkeypatch) -> None:
+    """Python's `traceback` would import the package, to look for a similar name."""
+    (tmp_path / "only_here.py").touch()
+    monkeypatch.syspath_prepend(tmp_path)
+    files = dict.fromkeys(("only_here/log.py", "only_here/core/log.py"), "TERM = 0")
+    program = f"import traceback\ntry:\n    {statement}\nexcept ImportError:\n    print(traceback.format_exc())"
+
+    assert "Error: " in "".join(run(program, files).lines)
+    assert "only_here" not in sys.modules
