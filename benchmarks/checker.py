@@ -18,7 +18,6 @@ from collections.abc import Callable
 from dataclasses import dataclass, replace
 from itertools import product
 from pathlib import Path
-from typing import TypeAlias
 
 from rich.console import Console
 from rich.progress import track
@@ -32,8 +31,8 @@ REPETITIONS = 3
 TIMEOUT_S = 60.0
 
 
-_Histories: TypeAlias = "list[tuple[list[Operation], bool | None]]"
-_Make: TypeAlias = "Callable[[], _Histories]"
+type _Histories = list[tuple[list[Operation], bool | None]]
+type _Make = Callable[[], _Histories]
 
 
 @dataclass(frozen=True, slots=True)

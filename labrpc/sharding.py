@@ -78,7 +78,7 @@ class Configuration:
         try:
             number, shards, groups = json.loads(text)
             return cls(number, shards, {int(group): names for group, names in groups.items()})
-        except (ValueError, TypeError, AttributeError, RecursionError):
+        except ValueError, TypeError, AttributeError, RecursionError:
             raise UsageError(f"{text!r:.80} is no configuration; parse takes what str(configuration) returns") from None
 
     def __str__(self) -> str:

@@ -16,7 +16,7 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 from pathlib import Path
 
-OLDEST = (3, 11)
+OLDEST = (3, 15)
 
 _NAME = re.compile(r"python(?:3(?:\.(\d+))?)?(?:\.exe)?", re.IGNORECASE)
 
@@ -123,7 +123,7 @@ def find_python(*, only_this: bool = False) -> Python:
 
 
 def find_version(version: str) -> Python | None:
-    """Returns the first Python that has `version`, such as "3.12", and can make an environment, or None."""
+    """Returns the first Python that has `version`, such as "3.15", and can make an environment, or None."""
     for python in filter(None, map(examine, _candidates(only_this=False))):
         if python.short_version == version and python.runs_the_lab and python.has_ensurepip:
             return python

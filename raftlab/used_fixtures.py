@@ -62,7 +62,7 @@ class UsedFixtures:
                 if any(text in source for text in _COMMON_TO_ALL):
                     with warnings.catch_warnings(action="ignore"):
                         self._scan(ast.parse(source))
-            except (OSError, SyntaxError, ValueError, RecursionError):
+            except OSError, SyntaxError, ValueError, RecursionError:
                 continue
 
     def _scan(self, tree: ast.Module) -> None:

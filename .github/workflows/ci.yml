@@ -22,7 +22,7 @@ jobs:
     timeout-minutes: 180
     # .ci/run installs Debian's packages, so it needs Debian and root.
     container:
-      image: python:3.11-bookworm
+      image: python:3.15-bookworm
       # The sandbox creates namespaces and mounts. Some tests wait until orphaned processes have been reaped.
       options: --privileged --init
     steps:
@@ -30,7 +30,7 @@ jobs:
         with:
           fetch-depth: 0 # the tests of earlier releases need the whole history
           persist-credentials: false
-      - uses: mamba-org/setup-micromamba@v3 # .ci/run gets other versions of Python with micromamba
+      - uses: mamba-org/setup-micromamba@v3 # .ci/run gets an old Python with micromamba, for the tests of install.py
         with:
           init-shell: none
       - name: Give the checkout to root, because git refuses another user's repository
@@ -65,7 +65,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-python@v6
         with:
-          python-version: "3.13"
+          python-version: "3.15"
       - name: Create a lab
         run: $PYTHON -m raftlab.new ../lab
       - name: Set up the lab from scratch, as a partner who clones it does

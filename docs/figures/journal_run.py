@@ -11,7 +11,7 @@ justify each label, and cannot be drawn unless the run has such messages in that
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Mapping, Sequence
-from typing import Any, TypeVar
+from typing import Any
 
 from labrpc.base.host_names import group_of, host_title
 from labrpc.wire.codec import EnumRecord
@@ -25,7 +25,6 @@ from tester.trace.run_elements import Message, RunTrace
 
 __all__ = ["JournalRun", "play_on"]
 
-AnyCluster = TypeVar("AnyCluster", bound=Cluster)
 
 _SEED = 1
 _LATENCY_S = 0.01
@@ -84,7 +83,9 @@ class JournalRun:
         return LaneStates(self._trace).story(lanes, self._picked)
 
 
-def play_on(new_cluster: Callable[..., AnyCluster], steps: Callable[[AnyCluster], None], **options: Any) -> JournalRun:
+def play_on[AnyCluster: Cluster](
+    new_cluster: Callable[..., AnyCluster], steps: Callable[[AnyCluster], None], **options: Any
+) -> JournalRun:
     """Runs `steps` on a cluster of the reference solution, which is created with `options`."""
     run = Run(_SEED, Options(schedule="none"))
     try:

@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
 from itertools import pairwise
-from typing import NamedTuple, TypeVar
+from typing import NamedTuple
 
 from drawing import WIDEST, Drawing, text_width, wrapped
 from journal_run import JournalRun
@@ -19,8 +19,6 @@ from tester.report.drawings.diagram_layout import FAILED, Layout, Row
 from tester.report.story.events import Kind, Shape, StoryEvent
 
 __all__ = ["Holdings", "Remark", "draw_story"]
-
-T = TypeVar("T")
 
 
 class Remark(NamedTuple):
@@ -242,7 +240,7 @@ class _Diagram:
                 if is_wall:
                     self._wall((left + right) / 2, top, bottom)
 
-    def _stretches(self, values: Sequence[T]) -> Iterator[tuple[float, float, T]]:
+    def _stretches[T](self, values: Sequence[T]) -> Iterator[tuple[float, float, T]]:
         """Yields the top, the bottom and the value of each stretch of equal `values`, which has one for each moment."""
         top, current = self._moments[0].top, values[0]
         for moment, value in zip(self._moments, values, strict=True):

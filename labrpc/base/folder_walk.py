@@ -1,6 +1,6 @@
 """Lists a user's folders down to a fixed depth.
 
-On Python 3.11, `os.walk` and `Path.rglob` recurse, so the folders that a runaway script leaves would exhaust the stack.
+A runaway script can leave folders that are nested so deeply that the system refuses their paths.
 """
 
 from __future__ import annotations

@@ -19,5 +19,5 @@ def lab_version() -> str:
 
 
 def version_line() -> str:
-    """Returns a line for bug reports, such as "raftlab 0.1.0 from /path/to/lab (Python 3.11.2)"."""
+    """Returns a line for bug reports, such as "raftlab 0.1.0 from /path/to/lab (Python 3.15.1)"."""
     return f"raftlab {lab_version()} from {Path(__file__).parents[2]} (Python {platform.python_version()})"

@@ -7,12 +7,9 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from types import FunctionType
-from typing import TypeVar
-
-Named = TypeVar("Named", bound=Callable[..., object])
 
 
-def known_as(name: str) -> Callable[[Named], Named]:
+def known_as[Named: Callable[..., object]](name: str) -> Callable[[Named], Named]:
     """Returns a decorator that renames a function, or a class together with the methods that it defines."""
 
     def rename(thing: Named) -> Named:

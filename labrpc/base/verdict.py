@@ -14,13 +14,12 @@ import traceback
 from collections.abc import Callable, Iterable
 from dataclasses import KW_ONLY, dataclass
 from pathlib import PurePath
-from typing import Any, Literal, TypeVar, get_args, overload
+from typing import Any, Literal, get_args, overload
 
 from msgspec import Struct, structs
 
 __all__ = ["ASSERTION", "ERROR", "RULES", "Fact", "Rule", "Verdict", "callers_place"]
 
-E = TypeVar("E", bound=BaseException)
 
 Fact = bool | int | float | str | None
 
@@ -72,7 +71,7 @@ class Verdict(Struct, frozen=True, omit_defaults=True):
     @overload
     def error(self) -> AssertionError: ...
     @overload
-    def error(self, kind: Callable[..., E], *args: Any, **options: Any) -> E: ...
+    def error[E: BaseException](self, kind: Callable[..., E], *args: Any, **options: Any) -> E: ...
     def error(self, kind: Callable[..., Any] = AssertionError, *args: Any, **options: Any) -> Any:
         """Returns the exception `kind(text, *args, **options)`, with this verdict attached as its `verdict`."""
         error = kind(self.text, *args, **options)

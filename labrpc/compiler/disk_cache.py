@@ -69,5 +69,5 @@ def cache_folder() -> Path | None:
             return folder
         found = folder.stat()
         return folder if found.st_uid == os.getuid() and not found.st_mode & 0o077 else None
-    except (OSError, RuntimeError):  # no home
+    except OSError, RuntimeError:  # no home
         return None

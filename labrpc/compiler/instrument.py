@@ -60,7 +60,7 @@ def instrument(tree: ast.Module, output_only: OutputOnly | None = None) -> ast.M
     Without `output_only`, the module is taken to be one file of a program whose other files are unknown.
     """
     output_only = output_only or output_only_in([effects_in(tree)], is_project=True)[0]
-    tree = _Expressions(steps=True).visit(tree)
+    _Expressions(steps=True).visit(tree)
     untimed = set(_outermost(tree.body, output_only.places))
     shared = shared_uses(tree, () if output_only.shares_variables else untimed)
     tree.body = _Steps(untimed, output_only, shared).definitions(tree.body)

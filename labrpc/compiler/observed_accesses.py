@@ -23,7 +23,7 @@ from __future__ import annotations
 
 import ast
 from collections.abc import Callable, Iterable, Iterator
-from typing import Any, TypeVar
+from typing import Any
 
 from labrpc.compiler.access_sites import (
     CONSTRUCTORS,
@@ -38,16 +38,20 @@ from labrpc.compiler.access_sites import (
 from labrpc.compiler.instrument import call_node
 from labrpc.compiler.shared_variables import possibly_shared_uses
 
+
+def _alike(names: tuple[str, ...], hook: Callable[..., Any]) -> dict[str, Callable[..., Any]]:
+    return dict.fromkeys(names, hook)
+
+
 UNOBSERVED: dict[str, Callable[..., Any]] = {
-    **dict.fromkeys(("__reads__", "__writes__", "__callee__"), lambda value, name, site: value),
-    **dict.fromkeys(("__reads_name__", "__writes_name__"), lambda value, holder, name, site: value),
-    **dict.fromkeys(("__items__", "__each__", "__contents__", "__size__", "__changes__"), lambda value, site: value),
+    **_alike(("__reads__", "__writes__", "__callee__"), lambda value, name, site: value),
+    **_alike(("__reads_name__", "__writes_name__"), lambda value, holder, name, site: value),
+    **_alike(("__items__", "__each__", "__contents__", "__size__", "__changes__"), lambda value, site: value),
     "__item__": lambda container, key, site: container[key],
     "__has__": lambda key, container, site: key in container,
 }
 """Versions of the inserted hooks that only perform the access, and report nothing."""
 
-N = TypeVar("N", bound=ast.AST)
 
 _SCOPES = ast.FunctionDef, ast.AsyncFunctionDef, ast.Lambda
 _MAY_BE_SHARED = ast.Name, ast.Attribute, ast.Subscript, ast.Call, ast.IfExp, ast.BoolOp, ast.NamedExpr, ast.Await
@@ -114,7 +118,7 @@ class _Accesses(ast.NodeTransformer):
         targets = (t for node in marked for t in (node.targets if isinstance(node, ast.Assign) else [node.target]))
         return {name.id for target in targets for name in _names_in(target) if name not in self._shared}
 
-    def _inside(self, node: N) -> N:
+    def _inside[N: ast.AST](self, node: N) -> N:
         self.generic_visit(node)
         return node
 

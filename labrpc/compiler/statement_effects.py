@@ -362,7 +362,9 @@ def _data_kind(node: ast.expr) -> str:
             pass
         case ast.List(elements) | ast.Dict(_, elements):
             items = elements
-        case ast.ListComp(item) | ast.DictComp(_, item) | ast.SetComp(item) | ast.GeneratorExp(item):
+        case ast.DictComp(key, value):
+            items = [value or key]  # `{**part for part in parts}` has no value
+        case ast.ListComp(item) | ast.SetComp(item) | ast.GeneratorExp(item):
             items = [item]
         case ast.Constant(None):
             return ""

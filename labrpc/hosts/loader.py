@@ -66,7 +66,7 @@ _SERVER_NAMES = (
 _open = staticmethod(files.open)
 
 _ANY_LOADER: Any = object()
-"""A placeholder for the loader in module specs. Without one, Python 3.15 warns when a traceback includes the module."""
+"""A placeholder for the loader in module specs. Without one, Python warns when a traceback includes the module."""
 
 
 class Loader:
@@ -595,7 +595,7 @@ def _checked(source: ModuleCode, code: CodeType | None) -> CodeType:
 def _imports(function: Callable[..., ModuleType]) -> dict[str, Any]:
     """Returns the builtins that make import statements call `function`.
 
-    This also makes the lazy imports of Python 3.15 run at once. A lazy import would find a module that this process has
+    This also makes `lazy` imports run at once. A lazy import would find a module that this process has
     already imported, instead of the host's own copy.
     """
     return {"__import__": function, "__lazy_import__": function}

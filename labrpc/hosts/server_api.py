@@ -15,12 +15,10 @@ import inspect
 import typing
 from collections.abc import Callable, Iterator
 from types import CellType, FunctionType
-from typing import Any, NamedTuple, TypeVar
+from typing import Any, NamedTuple
 
-from labrpc.base import context, python_internals
+from labrpc.base import context
 from labrpc.errors import UsageError
-
-F = TypeVar("F", bound=Callable[..., Any])
 
 _MOST_DECORATORS = 20
 _OBJECT_ATTRIBUTES = frozenset(dir(object))
@@ -34,7 +32,7 @@ class Handler(NamedTuple):
     reply_type: type | None
 
 
-def rpc(function: F) -> F:
+def rpc[F: Callable[..., Any]](function: F) -> F:
     """Decorator that lets other servers call a method as "Service.method". The method must take one argument.
 
     A service has the name of its class, unless the class has a `service_name`. If the argument and the result are
@@ -181,5 +179,5 @@ def _checkable(hint: Any) -> type | None:
     if type(hint) is type and hint is not object:  # `Any`, protocols and typed dicts have metaclasses
         return hint
     is_class = isinstance(hint, type) and typing.get_origin(hint) is None
-    is_structural = typing.is_typeddict(hint) or python_internals.is_protocol(hint)
+    is_structural = typing.is_typeddict(hint) or typing.is_protocol(hint)
     return hint if is_class and not is_structural and hint not in (Any, object) else None

@@ -3,18 +3,16 @@
 from __future__ import annotations
 
 import pkgutil
-import sys
 from pathlib import Path
 
 ALLOWED = frozenset(
     """
-    __future__ abc array ast base64 binascii bisect calendar cmath codecs collections collections.abc
+    __future__ abc annotationlib array ast base64 binascii bisect calendar cmath codecs collections collections.abc
     colorsys contextvars copy copyreg csv dataclasses decimal difflib dis encodings enum errno fnmatch
     fractions functools getopt graphlib hashlib heapq hmac html inspect ipaddress itertools json keyword math
     numbers operator pickletools platform posixpath re reprlib shlex stat string struct textwrap token tokenize tomllib
     types unicodedata urllib.parse xml zlib
     """.split()  # noqa: SIM905 - a table of words
-    + (["annotationlib"] if sys.version_info >= (3, 14) else [])
 )
 """Modules that server code gets unchanged. They do not depend on time, threads or randomness."""
 
@@ -50,7 +48,7 @@ PRIVATE = frozenset(
         "statistics",
         "timeit",
         "warnings",
-        *(["_py_warnings"] if sys.version_info >= (3, 14) else []),  # there, `warnings` keeps its state in this module
+        "_py_warnings",  # `warnings` keeps its state in this module
     }
 )
 """Modules that each host executes anew, so that they use its own `threading`, `time`, `random` and `sys`."""

@@ -360,7 +360,7 @@ def _digest(data: bytes, key: bytes) -> int:
 
 
 def stable_sum(iterable: Iterable[Any], /, start: Any = 0) -> Any:
-    """Adds strictly from left to right. The builtin `sum` rounds floats differently before and after Python 3.12."""
+    """Adds strictly from left to right. How the builtin `sum` rounds floats depends on the version of Python."""
     if isinstance(start, (str, bytes, bytearray)):
         return sum((), start)  # raises the usual TypeError with advice
     return functools.reduce(operator.add, iterable, start)

@@ -20,8 +20,7 @@ from typing import Any
 
 from labrpc.base import context
 
-_SINCE_3_14 = ["annotationlib"] if sys.version_info >= (3, 14) else []
-STANDARD = ("dataclasses", "enum", "inspect", "pkgutil", "typing", *_SINCE_3_14)
+STANDARD = ("annotationlib", "dataclasses", "enum", "inspect", "pkgutil", "typing")
 """The shared standard modules that use `sys.modules`. A test searches Python's source for any that are missing here."""
 
 _searched: set[str] = set()

@@ -25,9 +25,6 @@ _WINDOW_S = 0.25
 _LEAST_S = 0.02
 """The sleeping process reports a window only if the delays in that window add up to more than this."""
 
-_CAN_POLL = hasattr(os, "set_blocking")
-"""Whether a pipe can be read without blocking. False on Windows before Python 3.12."""
-
 _PROGRAM = f"""
 import os, time
 parent, now = os.getppid(), time.monotonic()
@@ -64,8 +61,7 @@ class MachineWatch:
         )
         assert self._process.stdout is not None
         self._pipe = self._process.stdout
-        if _CAN_POLL:
-            os.set_blocking(self._pipe.fileno(), False)
+        os.set_blocking(self._pipe.fileno(), False)
 
     def look(self) -> None:
         """Records how long the calling thread has waited for a CPU since the last sample.
@@ -87,7 +83,7 @@ class MachineWatch:
     @property
     def lost(self) -> Stall:
         """The longest total delay within one window (a quarter of a second), and when it occurred."""
-        while not self._pipe.closed and (_CAN_POLL or self._process.returncode is not None):
+        while not self._pipe.closed:
             try:
                 data = os.read(self._pipe.fileno(), 1 << 16)
             except BlockingIOError:
@@ -112,5 +108,5 @@ def _waited_ns() -> int:
     """Returns the total time that the calling thread has waited for a CPU, or 0 if the system does not report it."""
     try:
         return int(Path("/proc/thread-self/schedstat").read_text(encoding="ascii").split()[1])
-    except (OSError, ValueError, IndexError):
+    except OSError, ValueError, IndexError:
         return 0

@@ -62,7 +62,7 @@ def install() -> None:
     for name in files.keys() & sys.modules.keys():  # a host may ask for their code, to execute a copy of its own
         spec = getattr(sys.modules[name], "__spec__", None)
         if spec is not None and spec.name == name and spec.has_location:
-            spec.loader = sys.modules[name].__loader__ = finder
+            spec.loader = vars(sys.modules[name])["__loader__"] = finder
 
 
 def _modules_below(folder: Path, prefix: str) -> Iterator[tuple[str, _File]]:

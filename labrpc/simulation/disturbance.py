@@ -16,8 +16,6 @@ meet the time limits of the graded tests.
 
 from __future__ import annotations
 
-from typing import TypeVar
-
 from labrpc.base.random_streams import Streams
 from labrpc.errors import UsageError
 from labrpc.simulation.network_climate import SLOW, Climate
@@ -33,8 +31,6 @@ seed-dependent ones.
 """
 
 MS = 1_000_000
-
-T = TypeVar("T")
 
 
 def check_schedule(name: str) -> None:
@@ -174,5 +170,5 @@ class Disturbance:
             drawn -= share
         raise AssertionError("shares do not add up")
 
-    def _pick(self, name: str, choices: tuple[T, ...]) -> T:
+    def _pick[T](self, name: str, choices: tuple[T, ...]) -> T:
         return choices[self._draws.stream(name).at(0, len(choices))]

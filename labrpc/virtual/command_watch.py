@@ -13,15 +13,13 @@ import traceback
 import zlib
 from collections.abc import Callable, Generator
 from types import FrameType
-from typing import Any, NamedTuple, TypeVar
+from typing import Any, NamedTuple
 
 from labrpc.compiler.recorded_lines import LEAVE
 from labrpc.hosts.host_base import HostBase
 from labrpc.virtual.scheduler import Scheduler
 from labrpc.wire.codec import CodecError, decode_record, encode
 from labrpc.wire.frames import DisputedCommand
-
-T = TypeVar("T")
 
 
 def checksum_of(record: Any) -> int:
@@ -74,7 +72,7 @@ class CommandWatch:
         if previous is not None and not (self._is_of_raft(previous.frame) and self._is_of_raft(frame)):
             self._check(previous)
 
-    def _has_written(self, value: T, count: int) -> T:
+    def _has_written[T](self, value: T, count: int) -> T:
         if self._encoded:
             frame = sys._getframe(1)
             self._check(_Line(frame, frame.f_lineno))

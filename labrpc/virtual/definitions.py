@@ -23,7 +23,7 @@ _TABLES = frozenset({list, dict, set, OrderedSet, deque, defaultdict, Counter, O
 _CACHE = type(functools.cache(len))
 
 _KEPT_BY_PYTHON = frozenset({"_abc_impl", "__annotate__", "__annotate_func__"})
-"""Attributes of Python itself, which a snapshot skips. Since 3.14, annotations are closures over a class's names."""
+"""Attributes of Python itself, which a snapshot skips. Annotations are closures over a class's names."""
 
 _CACHES = frozenset({"__slotnames__", "__annotations_cache__"})
 """Attributes that Python caches on a class, which a reset keeps.
@@ -83,7 +83,7 @@ class Definitions:
                     table.clear()
                     (table.extend if hasattr(table, "extend") else table.update)(copy)
         for cls, space, values, names in self._classes:
-            if not all(map(is_, values, names.values())) or space != names:
+            if not all(map(is_, values, names.values(), strict=False)) or space != names:
                 _restore_class(cls, names)
         for slot, owner, value in self._slots:
             slot.__set__(owner, value)
@@ -164,7 +164,7 @@ def _contents(cells: Iterable[CellType]) -> list[Any]:
 
 
 def _are_same(found: Collection[Any], expected: Collection[Any]) -> bool:
-    return len(found) == len(expected) and all(map(is_, found, expected))
+    return len(found) == len(expected) and all(map(is_, found, expected, strict=True))
 
 
 def _restore_class(cls: type, names: dict[str, Any]) -> None:

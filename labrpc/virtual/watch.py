@@ -22,7 +22,7 @@ from __future__ import annotations
 import bisect
 from collections.abc import Callable
 from types import GetSetDescriptorType, MemberDescriptorType
-from typing import Any, NamedTuple, Protocol, TypeVar
+from typing import Any, NamedTuple, Protocol
 
 from msgspec import Struct
 
@@ -31,8 +31,6 @@ from labrpc.machine import diagnosis
 from labrpc.machine.green_thread import FOR_THE_DISK, GreenThread
 from labrpc.machine.kernel import Kernel
 from labrpc.wire import frames
-
-T = TypeVar("T")
 
 _MISSING: Any = object()
 _PLAIN = frozenset({int, str, type(None), MemberDescriptorType, GetSetDescriptorType})
@@ -123,14 +121,14 @@ class VariableWatch:
         self._before, self._votes, self._reported, self.suspicions = {}, {}, set(), []
         self._unseen, self._repeats = {}, 0
 
-    def _assigning(self, owner: T, name: str, line: int) -> T:
+    def _assigning[T](self, owner: T, name: str, line: int) -> T:
         try:
             self._before.setdefault((self._host.current, line), []).append((owner, name, _stored(owner, name)))
         except RecursionError:
             pass
         return owner
 
-    def _storing(self, value: T, line: int) -> T:
+    def _storing[T](self, value: T, line: int) -> T:
         try:
             targets = self._before.get((self._host.current, line), [])
             targets[:] = [(owner, name, _stored(owner, name)) for owner, name, _ in targets]

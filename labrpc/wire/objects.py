@@ -15,7 +15,7 @@ from typing import Any
 
 EVERYWHERE = frozenset(
     {
-        *(f"builtins:{name}" for name in ("set", "frozenset", "list", "dict", "int", "str", "complex")),
+        *(f"builtins:{name}" for name in ("set", "frozenset", "list", "dict", "frozendict", "int", "str", "complex")),
         *(f"collections:{name}" for name in ("deque", "defaultdict", "OrderedDict", "Counter")),
         *(f"datetime:{name}" for name in ("date", "datetime", "timedelta", "timezone")),
         "uuid:UUID",
@@ -70,7 +70,7 @@ def taken_apart(value: Any, named: Callable[[Any], str]) -> list[Any]:
         raise CannotTravel(
             value, f"nobody could find {error.args[0]} by its name; define it at the top of a module"
         ) from None
-    except (TypeError, ValueError):
+    except TypeError, ValueError:
         raise CannotTravel(value, f"a {kind.__name__} cannot be copied; send plain data") from None
     state, items, pairs = (*more, None, None, None)[:3]
     parts = [name, list(arguments), state, list(items or ()) or None, dict(pairs or ()) or None]
@@ -81,7 +81,8 @@ def taken_apart(value: Any, named: Callable[[Any], str]) -> list[Any]:
 
 def put_together(parts: Sequence[Any], find: Callable[[str], Any]) -> Any:
     """Rebuilds a value from the `parts` that `taken_apart` returned. `find` looks up a class or function by name."""
-    name, arguments, state, items, pairs = (*parts, None, None, None, None)[:5]
+    name = parts[0]
+    arguments, state, items, pairs = (*parts[1:], None, None, None, None)[:4]
     make = find(name.removeprefix(_NEW))
     if arguments is None:
         return make

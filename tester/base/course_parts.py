@@ -175,7 +175,7 @@ def released_files(folder: Path) -> dict[str, str] | None:
             return None
         marker = json.loads(bytes_of(folder / MARKER, most_mib=MOST_MARKER_MIB))
         return dict(marker["files"])
-    except (OSError, ValueError, KeyError, TypeError, RecursionError):  # a checkout has no marker
+    except OSError, ValueError, KeyError, TypeError, RecursionError:  # a checkout has no marker
         return None
 
 

@@ -166,7 +166,7 @@ class CourseTable:
         name = self.text(key, "")
         try:
             return zoneinfo.ZoneInfo(name) if name else None
-        except (zoneinfo.ZoneInfoNotFoundError, ValueError, OSError):
+        except zoneinfo.ZoneInfoNotFoundError, ValueError, OSError:
             known = sorted(zoneinfo.available_timezones())
             near = "".join(f"; did you mean {match}?" for match in difflib.get_close_matches(name, known, 1))
             raise self.wrong(key, f"is {name!r}, not a time zone such as America/New_York{near}") from None

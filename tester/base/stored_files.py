@@ -10,13 +10,11 @@ import json
 import re
 import tomllib
 from pathlib import Path
-from typing import Any, TypeVar
+from typing import Any
 
 import msgspec
 
 from labrpc.errors import UsageError
-
-T = TypeVar("T")
 
 MARK = "\N{BYTE ORDER MARK}"
 _MARKED_ENCODINGS = ("utf-32-le", "utf-32-be", "utf-16-le", "utf-16-be")
@@ -79,7 +77,7 @@ def parse_toml(text: str) -> dict[str, Any]:
         raise ValueError("its brackets are nested too deeply") from None
 
 
-def load(path: Path, kind: type[T], *, remedy: str = "correct the file", **given: object) -> T:
+def load[T](path: Path, kind: type[T], *, remedy: str = "correct the file", **given: object) -> T:
     """Loads a file as an instance of `kind`. The file is TOML if its name ends in .toml, and JSON otherwise.
 
     Args:

@@ -9,17 +9,14 @@ from __future__ import annotations
 
 from collections import deque
 from collections.abc import Callable
-from typing import Generic, TypeVar
 
 FIRST, LAST = 500, 300
 """How many lines are shown at the beginning and at the end."""
 
 MOST_CHARACTERS = 2000
 
-Line = TypeVar("Line")
 
-
-class Excerpt(Generic[Line]):
+class Excerpt[Line]:
     """Shows the first `FIRST` lines as they are added, and the last `LAST` lines on `close`.
 
     Args:

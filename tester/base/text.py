@@ -67,7 +67,7 @@ def short_repr(value: object, most: int = 40) -> str:
     """
     try:
         text = repr(value)
-    except (RecursionError, ValueError):  # too deep, or a number that is too long to print
+    except RecursionError, ValueError:  # too deep, or a number that is too long to print
         text = f"a {type(value).__name__}"
     return shortened(text if text.isprintable() else text.encode("unicode_escape").decode(), most)
 

@@ -111,7 +111,7 @@ class MapReduceCluster(ClassCluster):
         """Returns ("map", file) or ("reduce", key) for each call that a worker has made."""
         try:
             return [(str(function), str(subject)) for function, subject in self.control(worker, "calls")]
-        except (TypeError, ValueError):
+        except TypeError, ValueError:
             text = f"{host_title(worker)} has changed the tester's record of its map and reduce calls"
             with self.examining():
                 raise RESULT_TYPES.broken(text, worker, call="calls").error(CodeFault) from None

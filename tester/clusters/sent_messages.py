@@ -57,7 +57,7 @@ def pass_message(coordinator: Coordinator, check: Callable[[SentMessage], object
         is_field = isinstance(error.obj, Record)
         failure = AssertionError(f"{sent.source} sent {sent.method}, but {error}") if is_field else error
         coordinator.fail(failure.with_traceback(error.__traceback__))
-    except (KeyboardInterrupt, SystemExit):
+    except KeyboardInterrupt, SystemExit:
         raise
     except BaseException as error:  # pytest.fail raises no `Exception`
         coordinator.fail(error)

@@ -5,7 +5,6 @@ from __future__ import annotations
 import contextlib
 import inspect
 from collections.abc import Callable, Iterator
-from typing import TypeVar
 
 import typer
 from rich.console import Console
@@ -34,11 +33,10 @@ WORKERS = typer.Option(
 )
 
 
-_Request = TypeVar("_Request")
-Runner = Callable[[Console, Console, _Request], int]
+type Runner[Request] = Callable[[Console, Console, Request], int]
 
 
-def as_command(request: type[_Request], run: Runner[_Request]) -> Callable[..., None]:
+def as_command[Request](request: type[Request], run: Runner[Request]) -> Callable[..., None]:
     """Returns a command for Typer. It calls `run(out, err, request)`, whose result is the exit code.
 
     Args:

@@ -21,7 +21,7 @@ from itertools import accumulate
 from pathlib import Path
 
 from labrpc.compiler.disk_cache import cached
-from tester.engine.deciding_code import deciding_code, modules_named, own_sources, parse
+from tester.engine.deciding_code import deciding_code, modules_named, own_sources
 from tester.engine.run_inputs import code_of_tests, hashes_of_data
 
 _PROGRAMS = "tester.programs."
@@ -95,8 +95,8 @@ def solution(raft: Path, kvraft: Path, change: str = "", *more: Path, shared: Ma
 
 def _imported_by_test(code: bytes) -> Iterable[str]:
     try:
-        return modules_named(parse(code))
-    except (SyntaxError, ValueError):  # importing the file reports it
+        return modules_named(ast.parse(code))
+    except SyntaxError, ValueError:  # importing the file reports it
         return ()
 
 
@@ -113,8 +113,8 @@ def _digest(files: Iterable[tuple[str, Path]], text: str = "", *, with_line_ends
 def _no_docstrings(source: bytes) -> bytes:
     """Empties the docstrings in `source`, keeping all line numbers. Returns invalid Python unchanged."""
     try:
-        tree = parse(source)
-    except (SyntaxError, ValueError):
+        tree = ast.parse(source)
+    except SyntaxError, ValueError:
         return source
     starts = [0, *accumulate(map(len, source.splitlines(keepends=True)))]
     kept: list[bytes] = []

@@ -24,7 +24,7 @@ from collections.abc import Callable, Generator, Mapping, Sequence
 from concurrent.futures import Future, ThreadPoolExecutor, as_completed
 from dataclasses import dataclass
 from importlib.util import find_spec
-from typing import IO, Any, NamedTuple, TypeVar
+from typing import IO, Any, NamedTuple
 
 from labrpc.base.systems import CAN_FORK
 from labrpc.errors import UsageError
@@ -32,10 +32,6 @@ from labrpc.hosts.fork_server import describe_status
 from labrpc.virtual.busy_threads import busy_listeners
 from labrpc.wire.socket_messages import Splitter, receive, send
 from raftlab.labs import INSTALL
-
-T = TypeVar("T")
-R = TypeVar("R")
-W = TypeVar("W", bound="WorkerProcess")
 
 _ADDRESS = "RAFTLAB_POOL"
 """The environment variable that holds the descriptor of a worker's socket, or on Windows a port and a password."""
@@ -192,7 +188,9 @@ class WorkerProcess:
         return f"\n{text}" if text else ""
 
 
-def in_parallel(workers: Sequence[W], take: Callable[[], T | None], do: Callable[[W, T], R]) -> Generator[tuple[T, R]]:
+def in_parallel[W: WorkerProcess, T, R](
+    workers: Sequence[W], take: Callable[[], T | None], do: Callable[[W, T], R]
+) -> Generator[tuple[T, R]]:
     """Runs `do(worker, item)` for each item that `take` returns, and yields (item, result) as each one finishes.
 
     `take` is called whenever a worker is free, and may return None until more results are known. `do` runs on other

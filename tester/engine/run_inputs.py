@@ -22,7 +22,7 @@ from tester.base.course_parts import course_files
 from tester.base.material import LABS, material_root
 from tester.base.shell_words import relative
 from tester.base.text import some
-from tester.engine.deciding_code import parse, source_files
+from tester.engine.deciding_code import source_files
 
 _LEFT_BY_TOOLS = re.compile(r"\..*|#.*#|.*~|__pycache__|Thumbs\.db|[Dd]esktop\.ini")
 MAY_READ_FILES = re.compile(rb"__file__|\b(?:open|Path)\(")
@@ -127,8 +127,8 @@ def _named_by(test: Path, root: Path) -> set[Path]:
     """
     source = test.read_bytes()
     try:
-        nodes = [*ast.walk(parse(source))] if MAY_READ_FILES.search(source) else []
-    except (SyntaxError, ValueError):  # importing the file reports it
+        nodes = [*ast.walk(ast.parse(source))] if MAY_READ_FILES.search(source) else []
+    except SyntaxError, ValueError:  # importing the file reports it
         return set()
     in_paths = {part for node in nodes for part in _parts_of_path(node)}
     named = (

@@ -68,5 +68,5 @@ def _numbers(file: Path) -> list[float]:
 def _memory_of_the_machine() -> float:
     try:
         return os.sysconf("SC_PHYS_PAGES") * os.sysconf("SC_PAGE_SIZE")
-    except (AttributeError, OSError, ValueError):
+    except AttributeError, OSError, ValueError:
         return math.inf

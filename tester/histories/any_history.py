@@ -66,7 +66,6 @@ def _text_lines(file: Any, layers: int = 0) -> Iterator[str]:
     if head.startswith(b"\x1f\x8b"):
         if layers == _MOST_GZIP_LAYERS:
             raise UsageError(f"it was compressed with gzip more than {_MOST_GZIP_LAYERS} times; decompress it first")
-        # Without `mode`, GzipFile takes that of `buffered`, which is a number if that is a GzipFile of Python 3.11.
         return _text_lines(gzip.GzipFile(fileobj=buffered, mode="rb"), layers + 1)
     if head.startswith(b"JEPSEN"):
         raise UsageError("it is Jepsen's binary store; check the history.edn or history.txt beside it")

@@ -110,7 +110,7 @@ def _consul_input(op: str, value: Any, key: Any) -> Request:
 def _steps(value: Any) -> tuple[Any, ...]:
     try:
         return tuple((_REGISTER_OPS[str(op).removeprefix(":")], name, item) for op, name, item in value)
-    except (TypeError, ValueError, KeyError):
+    except TypeError, ValueError, KeyError:
         raise ValueError(f"of {text_of(value)}; it needs steps such as [[:write :x 1] [:read :y nil]]") from None
 
 

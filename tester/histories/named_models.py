@@ -24,7 +24,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Mapping
 from dataclasses import MISSING, dataclass, fields
-from typing import Any, Final, TypeAlias
+from typing import Any, Final
 
 from tester.base.text import listed, short_repr
 from tester.porcupine import (
@@ -65,7 +65,7 @@ _NAMES: Final[Mapping[tuple[type, ...], str]] = {
     _LIST: "an array",
 }
 
-_Fields: TypeAlias = Mapping[str, tuple[type, ...]]
+type _Fields = Mapping[str, tuple[type, ...]]
 """Maps a field's name to its allowed types. A field whose name ends in `?` is optional."""
 
 

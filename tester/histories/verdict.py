@@ -138,7 +138,7 @@ def _parse_initial(known: KnownModel, text: str, *, is_json: bool) -> Any:
         raise UsageError(f"--initial is for registers and counters; {known.name} always begins empty")
     try:
         [(_, value)] = read_forms([text], unwrap=False)
-    except (UsageError, ValueError):
+    except UsageError, ValueError:
         raise UsageError(f'--initial {text} is not one value in EDN, such as 0, nil, :red or "a"') from None
     if type(value) is Symbol and (is_json or value.name not in ("true", "false")):  # a shell strips the quotes
         value = {"true": True, "false": False, "null": None}.get(value.name, value.name)

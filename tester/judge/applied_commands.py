@@ -203,7 +203,7 @@ class AppliedLogs(Check):
     def _commands(self, server: str, index: int, snapshot: Any) -> list[Any]:
         try:
             last, commands = decode_record(snapshot)
-        except (CodecError, TypeError, ValueError):
+        except CodecError, TypeError, ValueError:
             last, commands = -1, []
         if not isinstance(commands, list | tuple) or last != index or len(commands) != index:
             text = (

@@ -92,5 +92,7 @@ def checked(host: str, control: str, value: Any, coordinator: Coordinator | None
 
 def _fits(value: Any, shape: Any) -> bool:
     if isinstance(shape[0], tuple):
-        return isinstance(value, (tuple, list)) and len(value) == len(shape) and all(map(_fits, value, shape))
+        return (
+            isinstance(value, (tuple, list)) and len(value) == len(shape) and all(map(_fits, value, shape, strict=True))
+        )
     return object in shape or (type(value) in shape and (type(value) is not int or -_LARGEST < value < _LARGEST))

@@ -48,7 +48,7 @@ class ReplicaRecord:
                 [(_count(index), _count(before), _count(before + step) - before) for index, before, step in runs],
                 {_count(index): _count(replica) for index, replica in restores},
             )
-        except (TypeError, ValueError, OverflowError):
+        except TypeError, ValueError, OverflowError:
             return None
         return record if 0 < len(record.runs) < _LONGEST_RECORD and record.first <= last else None
 

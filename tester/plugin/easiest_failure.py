@@ -78,7 +78,7 @@ class EasiestFailure:
     def pytest_runtestloop(self, session: pytest.Session) -> Generator[None, object, object]:
         try:
             result = yield
-        except (session.Failed, session.Interrupted):  # -x or --stepwise, but not Ctrl-C
+        except session.Failed, session.Interrupted:  # -x or --stepwise, but not Ctrl-C
             self._record()
             raise
         else:

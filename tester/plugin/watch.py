@@ -120,7 +120,7 @@ class Watch:
         """Starts watching the folders of the code under test. With `own_cluster`, they are known only after a run."""
         try:
             folders = {Path(file).parent for file in options.bundle().files}
-        except (UsageError, OSError):  # a file is being saved
+        except UsageError, OSError:  # a file is being saved
             return
         for folder in folders - self._seen.keys():  # now, because a file may be saved before the next poll
             self._seen[folder] = _state_of(folder)

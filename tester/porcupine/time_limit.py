@@ -7,13 +7,12 @@ from contextvars import ContextVar
 from dataclasses import replace
 from math import inf
 from time import monotonic
-from typing import Any, NoReturn, TypeVar
+from typing import Any, NoReturn
 
 from tester.porcupine.model import Model, NondeterministicModel
 
 _GRACE_SHARE, _LEAST_GRACE_S = 0.1, 0.05
 
-_Result = TypeVar("_Result")
 _DEADLINE: ContextVar[float] = ContextVar("deadline", default=inf)
 """The deadline for the running call of `Model.decide` or `Model.contradiction`."""
 
@@ -67,8 +66,8 @@ class TimeLimit:
                 )
         return model.to_model() if isinstance(model, NondeterministicModel) else model
 
-    def _timed(self, work: Callable[[Any], _Result]) -> Callable[[Any], _Result]:
-        def timed(operations: Any) -> _Result:
+    def _timed[Result](self, work: Callable[[Any], Result]) -> Callable[[Any], Result]:
+        def timed(operations: Any) -> Result:
             token = _DEADLINE.set(self._deadline)
             try:
                 return work(operations)

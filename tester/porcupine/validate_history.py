@@ -60,7 +60,7 @@ def _looks_right(history: Sequence[Operation], anonymous: bool) -> bool:
                 return False
             busy_until[client] = end
         return not history or (bool(before < inf) and bool(history[0].call_time > -inf))
-    except (AttributeError, TypeError):
+    except AttributeError, TypeError:
         return False
 
 

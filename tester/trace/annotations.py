@@ -7,14 +7,12 @@ Memory use is bounded, because there is a limit to how much one incarnation of a
 
 from __future__ import annotations
 
-from typing import Any, Generic, NamedTuple, TypeVar
+from typing import Any, NamedTuple
 
 from labrpc.wire.journal import Annotated, AnnotationEnded, Booted, Stopped
 
-T = TypeVar("T")
 
-
-class End(NamedTuple, Generic[T]):
+class End[T](NamedTuple):
     """`annotation` lasted until `at` ns. `by` is what ended it: code, crash, shutdown, or run (the end of the run)."""
 
     annotation: T
@@ -22,7 +20,7 @@ class End(NamedTuple, Generic[T]):
     by: str
 
 
-class OpenAnnotations(Generic[T]):
+class OpenAnnotations[T]:
     """The annotations that have not ended yet. `T` is the type by which the caller identifies an annotation."""
 
     def __init__(self) -> None:

@@ -81,7 +81,7 @@ class Leadership:
         position = first - self._sent_from
         if not 0 <= position <= len(self._sent):
             return 0
-        return sum(takewhile(bool, map(is_, entries, self._sent[position : position + len(entries)])))
+        return sum(takewhile(bool, map(is_, entries, self._sent[position : position + len(entries)], strict=False)))
 
     def term_at(self, index: int) -> int:
         """Returns the term of the entry that the leader last sent at `index`, or 0 if it is unknown."""

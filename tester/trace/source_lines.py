@@ -98,7 +98,7 @@ def parsed(source: str) -> ast.AST:
     try:
         with warnings.catch_warnings(action="ignore"):
             return ast.parse(source.removeprefix("\ufeff"))
-    except (SyntaxError, ValueError, RecursionError):
+    except SyntaxError, ValueError, RecursionError:
         return ast.Module([], [])
 
 

@@ -1,4 +1,4 @@
-"""Checks that the graded tests pass on every supported Python, with equal journal hashes.
+"""Checks that the graded tests pass on another version of Python, with equal journal hashes.
 
 Each Python is compared with the one that runs this program. It also runs the tests of the code that depends on the
 version. Its environment is .venv-VERSION. An interpreter that is not installed goes from conda-forge to .venv-pythons.
@@ -75,12 +75,12 @@ def interpreter(version: str) -> str | Path:
     return prefix / "bin" / "python"
 
 
-def environment(version: str, *packages: str) -> Path:
-    """Makes or updates the environment for `version`, with further `packages`. Returns its Python."""
+def environment(version: str) -> Path:
+    """Makes or updates the environment for `version`. Returns its Python."""
     uv, python = Path(sys.executable).with_name("uv"), ROOT / f".venv-{version}" / "bin" / "python"
     if not python.exists():
         subprocess.run([uv, "venv", "-q", "--clear", "--python", interpreter(version), python.parents[1]], check=True)
-    install = ["install", "-q", "-c", "constraints.txt", "-e", ".", "hypothesis", *packages]
+    install = ["install", "-q", "-c", "constraints.txt", "-e", ".", "hypothesis"]
     if subprocess.run([uv, "pip", *install, "--python", python], cwd=ROOT).returncode:  # as in `make setup`
         subprocess.run([sys.executable, "-m", "pip", "--python", python, *install], cwd=ROOT, check=True)
     return python
@@ -89,8 +89,6 @@ def environment(version: str, *packages: str) -> Path:
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("versions", nargs="+")
-    parser.add_argument("--results", type=Path, help="the JUnit file of `make test-slow`, to save one run")
-    parser.add_argument("--parts", nargs="+", default=["*"], help="the parts whose tests are run; by default all")
     parser.add_argument("--download", action="store_true", help="only get the missing interpreters")
     options = parser.parse_args()
     others = [version for version in options.versions if version != HERE]
@@ -99,10 +97,8 @@ def main() -> int:
         return 0
     pythons = {version: environment(version) for version in others}
     expected = journal_hashes(sys.executable, *ALL_SCHEDULES, hash_seed="0")
-    files = sorted(file for part in options.parts for file in ROOT.glob(f"tests/labs/test_{part.lower()}_*.py"))
-    graded = [*(str(file.relative_to(ROOT)) for file in files), *ONE_SEED]
-    here = hashes_in(options.results) if options.results else journal_hashes(sys.executable, *graded, hash_seed="0")
-    expected |= {run: digest for run, digest in here.items() if any(f".{file.stem}." in run for file in files)}
+    graded = ["tests/labs", *ONE_SEED]
+    expected |= journal_hashes(sys.executable, *graded, hash_seed="0")
     status = 0
     for version, python in pythons.items():
         found = journal_hashes(python, *graded, hash_seed="1")

@@ -86,11 +86,11 @@ def commands_of_make(*arguments):
 
 @pytest.mark.slow
 def test_the_shards_together_do_once_what_cannot_be_split():
-    steps = "pythons.py", "tester release", "-m weekly", "tests.harness.audit"
+    steps = "tester release", "-m weekly", "tests.harness.audit"
     whole = commands_of_make("weekly")
     pieces = "".join(commands_of_make("weekly", f"SHARD={number}/11") for number in range(1, 12))
-    assert [whole.count(step) for step in steps] == [1, 1, 1, 1]
-    assert [pieces.count(step) for step in steps] == [1, 1, 11, 11]
+    assert [whole.count(step) for step in steps] == [1, 1, 1]
+    assert [pieces.count(step) for step in steps] == [1, 11, 11]
     assert re.findall(r"--(?:shard|piece) (\d+)/11", pieces) == [str(number // 2) for number in range(2, 24)]
 
 

@@ -6,9 +6,6 @@ since=${1:?name the commit to compare with, such as origin/main}
 shift
 git cat-file -e "$since^{commit}"
 export PATH=$PWD/.venv/bin:$PATH COVERAGE_ROOT=$PWD COVERAGE_RCFILE=$PWD/tests/tools/coverage.toml
-# Python 3.11 lacks sys.monitoring. There coverage.py uses a much slower tracer, which must be told about greenlets.
-COVERAGE_CONCURRENCY=$(python -c 'from sys import monitoring' 2>/dev/null && echo thread || echo greenlet)
-export COVERAGE_CONCURRENCY
 coverage erase
 # Tracing can make a test exceed a time limit, so a failed test does not stop the report.
 coverage run -m pytest -p tests.harness.suite --seed 1 -n auto --dist loadfile --timeout 900 "${@:-tests}" || true

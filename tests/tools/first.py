@@ -3,16 +3,13 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable
-from typing import TypeVar
 
 from tester.clusters.run import Options
 from tester.engine.attempt import Attempt, execute
 from tester.engine.run_spec import RunSpec
 
-T = TypeVar("T")
 
-
-def first(
+def first[T](
     tries: Iterable[tuple[str, int]],
     options: Options,
     look: Callable[[Attempt], T | None],

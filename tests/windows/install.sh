@@ -11,7 +11,7 @@ packages=$dir/venv/Lib/site-packages
 
 if [ ! -e "$dir/ready" ] || [ "$0" -nt "$dir/ready" ]; then
     rm -rf "$dir/python" "$dir/venv"
-    micromamba create -q -y -p "$dir/python" --platform win-64 -c conda-forge python=3.12
+    micromamba create -y -p "$dir/python" --platform win-64 -c conda-forge python=3.15
     rm -rf "$dir/python/lib" "$dir/python/bin"  # Wine would confuse lib/ with Lib/
     # Wine 8 lacks two calls of Windows. Python can do without both. Every Python imports `encodings`, whereas pip
     # replaces sitecustomize while it builds a package.
@@ -32,9 +32,9 @@ END
     # Later versions of typer import a library that Wine 8 cannot load.
     grep -iv '^\(typer\|click\)==' constraints.txt >"$dir/constraints.txt"
     .venv/bin/python -m pip download -q --disable-pip-version-check -d "$dir/wheels" -c "$dir/constraints.txt" \
-        --platform win_amd64 --python-version 3.12 --only-binary :all: \
+        --platform win_amd64 --python-version 3.15 --only-binary :all: \
         greenlet msgspec prometheus-client psutil pytest pytest-timeout pytest-xdist rich tomli-w colorama setuptools hatchling editables \
-        ruff tzdata typer==0.20.0 click==8.1.8
+        tzdata typer==0.20.0 click==8.1.8
     "$dir/wine" python -m pip --isolated install -q --no-index --no-deps --no-compile "$dir"/wheels/*.whl </dev/null 2>&1 | cat
     test -e "$dir/venv/Scripts/pytest.exe" && touch "$dir/ready"
 fi

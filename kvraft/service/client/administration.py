@@ -115,7 +115,7 @@ class Administration:
 
         try:
             await self._fetch(summing, timeout)
-        except (Refused, Unavailable):
+        except Refused, Unavailable:
             return False
         return sum(sums) == await asyncio.to_thread(_checksum, read_backup(file))
 

@@ -14,7 +14,7 @@ import queue
 import threading
 import time
 from collections.abc import Callable, Coroutine
-from typing import Any, Generic, TypeVar
+from typing import Any
 
 from uvloop import new_event_loop
 
@@ -22,8 +22,6 @@ from kvraft.service.client.calls import Unavailable
 from kvraft.service.client.forks import check_not_forked, forked_error, wait_before_fork, with_fork_advice
 from kvraft.service.client.green_threads import check_real_threads
 from labrpc.errors import UsageError
-
-T = TypeVar("T")
 
 LONGEST_SLEEP_SECONDS = 0.5
 """A thread that waits for a result wakes up at this interval, so that it can handle signals."""
@@ -33,7 +31,7 @@ GRACE_SECONDS = 1.0
 """A thread waits this long past its own timeout, so that the loop's more detailed timeout error arrives first."""
 
 
-class Outcome(Generic[T]):
+class Outcome[T]:
     """Passes a result from the event loop to a waiting thread. Ctrl-C may interrupt that thread at any point.
 
     A future would not do, because the interrupted thread could be left holding a lock that the loop needs. The thread
@@ -81,9 +79,7 @@ class BackgroundLoop:
         self._mu = threading.Lock()
         # Calls that the loop has not run yet. Only the first one wakes the loop, which then runs all of them.
         self._submitted: list[tuple[Callable[..., None], tuple[Any, ...]]] = []
-        # Not `Thread.is_alive`: if Ctrl-C interrupts that call, Python 3.11 marks the running thread as ended.
-        self._has_ended = False
-        self._thread = threading.Thread(target=self._run_forever, name="kvraft client", daemon=True)
+        self._thread = threading.Thread(target=self.loop.run_forever, name="kvraft client", daemon=True)
         self._thread.start()
         atexit.register(self._stop)
         wait_before_fork(self._wait_for_turn)
@@ -91,7 +87,7 @@ class BackgroundLoop:
     @property
     def is_running(self) -> bool:
         """Whether the loop's thread runs in this process. False in a forked child, and once the program is exiting."""
-        return self.process == os.getpid() and not self._has_ended
+        return self.process == os.getpid() and self._thread.is_alive()
 
     @property
     def is_calling(self) -> bool:
@@ -105,7 +101,7 @@ class BackgroundLoop:
         """
         if self.process != os.getpid():
             raise forked_error(f"this client was created before the fork, in process {self.process}")
-        if self._has_ended:
+        if not self._thread.is_alive():
             raise UsageError("the clients' event loop has stopped, since the program is exiting; make the call earlier")
         if will_wait and self.is_calling:
             raise UsageError("a callback runs on the clients' event loop, and cannot wait; use put_later or get_later")
@@ -117,7 +113,7 @@ class BackgroundLoop:
                 self.loop.call_soon_threadsafe(self._call_submitted)
             self._submitted.append((function, arguments))
 
-    def run(self, work: Callable[[], Coroutine[Any, Any, T]], timeout: float | None = None) -> T:
+    def run[T](self, work: Callable[[], Coroutine[Any, Any, T]], timeout: float | None = None) -> T:
         """Runs `work` on the loop, and returns its result. Any thread but the loop's may call this.
 
         Anything that this thread has scheduled with `later` starts before `work`. So closing a client also ends the
@@ -128,15 +124,9 @@ class BackgroundLoop:
         self.loop.call_soon_threadsafe(lambda: self.loop.create_task(work()).add_done_callback(outcome.deliver))
         return outcome.wait(self, timeout)
 
-    def later(self, work: Coroutine[Any, Any, T]) -> concurrent.futures.Future[T]:
+    def later[T](self, work: Coroutine[Any, Any, T]) -> concurrent.futures.Future[T]:
         """Schedules `work` on the loop, and returns its future. Any thread may call this."""
         return asyncio.run_coroutine_threadsafe(work, self.loop)
-
-    def _run_forever(self) -> None:
-        try:
-            self.loop.run_forever()
-        finally:
-            self._has_ended = True
 
     def _call_submitted(self) -> None:
         with self._mu:

@@ -127,6 +127,6 @@ def _version_of(file: IO[bytes]) -> Any:
     """Reads the first line of a backup and returns its format version, or None if the file is not a backup."""
     try:
         head = msgspec.json.decode(file.readline(1000).removeprefix(codecs.BOM_UTF8), type=dict)
-    except (msgspec.DecodeError, UnicodeDecodeError, RecursionError):
+    except msgspec.DecodeError, UnicodeDecodeError, RecursionError:
         return None
     return head.get("version") if head.get("format") == _HEAD["format"] else None

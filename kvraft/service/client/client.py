@@ -63,7 +63,7 @@ class Client:
 
     def watch_batches(
         self, key: str, *, prefix: bool = False, timeout: float | None = None
-    ) -> Generator[list[Watched], None, None]:
+    ) -> Generator[list[Watched]]:
         """See `AsyncClient.watch_batches`."""
         events = self._client.watch_batches(key, prefix=prefix, timeout=timeout)
         step: asyncio.Task[Any] | None = None

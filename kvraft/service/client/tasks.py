@@ -10,11 +10,9 @@ import asyncio
 import traceback
 import weakref
 from collections.abc import Awaitable, Callable
-from typing import Any, TypeVar
+from typing import Any
 
 from kvraft.service.client.calls import Closed
-
-T = TypeVar("T")
 
 CANCEL_AGAIN_SECONDS = 0.1
 """How often `Tasks.wait` cancels a task again. gRPC swallows a cancellation that arrives just as a call completes."""
@@ -27,14 +25,14 @@ class Tasks:
         self._running: set[asyncio.Task[Any]] = set()
         self._cancelled: weakref.WeakSet[asyncio.Task[Any]] = weakref.WeakSet()
 
-    def start(self, work: Callable[[], Awaitable[T]]) -> asyncio.Task[T]:
+    def start[T](self, work: Callable[[], Awaitable[T]]) -> asyncio.Task[T]:
         """Starts `work()` in the background."""
         task = asyncio.get_running_loop().create_task(_detached(work))
         self._running.add(task)
         task.add_done_callback(self._running.discard)
         return task
 
-    async def run(self, work: Callable[[], Awaitable[T]]) -> T:
+    async def run[T](self, work: Callable[[], Awaitable[T]]) -> T:
         """Waits for `work()`, and returns its result. If the caller is cancelled, the work is cancelled too.
 
         Raises:
@@ -66,7 +64,7 @@ class Tasks:
                 task.cancel()
 
 
-async def _detached(work: Callable[[], Awaitable[T]]) -> T:
+async def _detached[T](work: Callable[[], Awaitable[T]]) -> T:
     """Runs `work()`. If it raises an exception, removes the exception's cause and the variables in its traceback."""
     try:
         return await work()

@@ -34,9 +34,7 @@ class _Client(Protocol):
     async def get(self, key: str) -> tuple[str, int, Err]: ...
 
 
-async def watch(
-    request: Any, client: _Client, route: Route, timeout: float | None
-) -> AsyncGenerator[list[Watched], None]:
+async def watch(request: Any, client: _Client, route: Route, timeout: float | None) -> AsyncGenerator[list[Watched]]:
     """Yields one list for each message from a node, with the values not yielded before. See `AsyncClient.watch`."""
     seen = _Seen()
     search = _Search(timeout)

@@ -14,11 +14,9 @@ import os
 import threading
 from collections.abc import AsyncIterator, Callable, Iterable, Iterator
 from dataclasses import dataclass
-from typing import Any, NamedTuple, TypeVar
+from typing import Any, NamedTuple
 
 from labrpc.storage.files import Files, OpenFile, RealFiles
-
-T = TypeVar("T")
 
 RETRY_SECONDS = 0.2
 """The interval at which a waiting thread checks whether a lost directory is back."""
@@ -55,7 +53,7 @@ class DiskCalls:
         """Returns the calls that have not finished, the oldest first."""
         return list(self._calls.copy())
 
-    def run(self, text: str, function: Callable[..., T], *arguments: Any, is_loss: bool = False) -> T:
+    def run[T](self, text: str, function: Callable[..., T], *arguments: Any, is_loss: bool = False) -> T:
         """Calls `function`, and lists it as under way until it returns."""
         call = Call(text, is_loss)
         self._calls[call] = None
@@ -101,7 +99,7 @@ class WatchedFiles:
         """
         self._wait_for(self._log, size)
 
-    def in_folder(self, text: str, function: Callable[..., T], *arguments: Any) -> T:
+    def in_folder[T](self, text: str, function: Callable[..., T], *arguments: Any) -> T:
         """Waits until the directory is at its path, and then calls `function`, which may access files there by name.
 
         Raises:
@@ -138,7 +136,7 @@ class WatchedFiles:
                 return _Problem(f"{path} was replaced")
             if size and self._open_log is not None and not self._open_log.has_its_ends(size):
                 return _Problem(f"{path} was truncated or overwritten")
-        except (FileNotFoundError, NotADirectoryError):
+        except FileNotFoundError, NotADirectoryError:
             return _Problem(f"{path} was deleted or moved")
         except OSError as error:
             return _Problem(f"repeating a failed check of {path} ({error.strerror})", is_loss=False)

@@ -50,7 +50,7 @@ class Streams:
         self._tasks.add(task)
         try:
             yield
-        except (asyncio.CancelledError, grpc.aio.InternalError):  # the latter: the caller was gone at a write
+        except asyncio.CancelledError, grpc.aio.InternalError:  # the latter: the caller was gone at a write
             if not self._is_over:
                 raise asyncio.CancelledError from None  # gRPC would log a traceback for any other exception
             task.uncancel()

@@ -18,9 +18,7 @@ import asyncio
 import contextlib
 import time
 from collections.abc import Awaitable, Callable
-from typing import Any, NamedTuple, TypeVar
-
-T = TypeVar("T")
+from typing import Any, NamedTuple
 
 KEY_BYTES = 128
 """The approximate overhead of one key in a backlog or a message, in addition to its text and its value."""
@@ -235,7 +233,7 @@ class Account(contextlib.AbstractContextManager["Account"]):
 
     # -------------------------------------------------------------- replies
 
-    async def room_for(self, peek: Callable[[int], tuple[T, int]]) -> T:
+    async def room_for[T](self, peek: Callable[[int], tuple[T, int]]) -> T:
         """Waits for room for the next message, and returns the message's contents. The caller must then call `send`.
 
         `peek` takes the largest size allowed, and returns the contents and their size. It is called again after each

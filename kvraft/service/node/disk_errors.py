@@ -8,19 +8,16 @@ import math
 import os
 import shutil
 from pathlib import Path
-from typing import TypeVar
 
 from kvraft.service.consensus.watched_files import lacks_descriptors
 from kvraft.service.node.settings import Settings
-
-E = TypeVar("E", bound=BaseException)
 
 _MIB = 1 << 20
 _SMALL_FILES = 256 << 10
 """The bytes that a start needs for its small files, and for rounding up to the file system's blocks."""
 
 
-def explain_disk_error(error: E, settings: Settings) -> E | OSError:
+def explain_disk_error[E: BaseException](error: E, settings: Settings) -> E | OSError:
     """Returns an OSError with the same `errno` and with advice, or `error` itself if there is no advice for it."""
     if not isinstance(error, OSError):
         return error

@@ -239,7 +239,7 @@ class ServiceStore(Store):
             for part in splitter.feed(piece):
                 try:
                     found = _decode(part)
-                except (msgspec.DecodeError, UnicodeDecodeError):
+                except msgspec.DecodeError, UnicodeDecodeError:
                     async for _ in rest:  # at the end of a damaged file, its checksum raises the better error
                         pass
                     raise

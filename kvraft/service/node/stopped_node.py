@@ -85,7 +85,7 @@ def runs_already(settings: Settings) -> bool:
     """Whether this node is already running in another process, which has locked its data directory."""
     try:
         identity = read_identity(settings.data) or {}
-    except (OSError, UsageError):
+    except OSError, UsageError:
         return False
     if (identity.get("cluster"), identity.get("id")) != (settings.cluster, settings.id):
         return False

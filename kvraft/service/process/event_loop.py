@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 import sys
 from collections.abc import Callable, Coroutine
-from typing import Any, TypeVar
+from typing import Any
 
 if sys.platform == "win32":  # uvloop does not support it
     from asyncio import new_event_loop
@@ -13,9 +13,8 @@ else:
     from uvloop import new_event_loop
 
 
-T = TypeVar("T")
-
-
-def run(main: Coroutine[Any, Any, T], *, loop_factory: Callable[[], asyncio.AbstractEventLoop] = new_event_loop) -> T:
+def run[T](
+    main: Coroutine[Any, Any, T], *, loop_factory: Callable[[], asyncio.AbstractEventLoop] = new_event_loop
+) -> T:
     with asyncio.Runner(loop_factory=loop_factory) as runner:
         return runner.run(main)

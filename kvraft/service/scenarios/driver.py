@@ -17,7 +17,7 @@ from collections.abc import Callable
 from concurrent.futures import Future, ThreadPoolExecutor, wait
 from dataclasses import dataclass, field
 from pathlib import Path
-from typing import Any, TypeVar
+from typing import Any
 
 from kvraft.load import Load, Recorded, Second
 from kvraft.load import run as run_load
@@ -47,8 +47,6 @@ FINAL_READS_AT_ONCE = 200
 
 CLIENT_METRICS_OFFSET = 99
 """How far the clients' metrics port lies above that of node 0. deploy/monitoring scrapes 9100 and 9199."""
-
-T = TypeVar("T")
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -537,7 +535,7 @@ class Run:
         return is_true
 
 
-def _begin(work: Callable[..., T], *arguments: Any, **options: Any) -> Future[T]:
+def _begin[T](work: Callable[..., T], *arguments: Any, **options: Any) -> Future[T]:
     pool = ThreadPoolExecutor(1, work.__name__)
     future = pool.submit(work, *arguments, **options)
     pool.shutdown(wait=False)  # a second Ctrl-C must not wait for it

@@ -83,7 +83,7 @@ class LibraryCalls:
             effect = self._effects.get(key)
             if effect is None:
                 effect = self._effects[key] = "" if self._is_own(function) else _effect(*key)
-        except (AttributeError, RecursionError):
+        except AttributeError, RecursionError:
             return function
         return functools.partial(self._function, function, effect, site) if effect else function
 

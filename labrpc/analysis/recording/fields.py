@@ -255,10 +255,13 @@ def _differences(old: Any, new: Any) -> list[tuple[Any, Any, Any]]:
     It uses `map` and `compress` for speed, since their loops run in C.
     """
     if type(new) is list:
-        keys = [*compress(count(), map(is_not, old, new)), *range(min(len(old), len(new)), max(len(old), len(new)))]
+        keys = [
+            *compress(count(), map(is_not, old, new, strict=False)),
+            *range(min(len(old), len(new)), max(len(old), len(new))),
+        ]
         return [(n, old[n] if n < len(old) else _GONE, new[n] if n < len(new) else _GONE) for n in keys]
-    if len(old) <= len(new) and not any(map(is_not, old, new)):  # no key is gone
-        keys = [*compress(new, map(is_not, old.values(), new.values())), *islice(new, len(old), None)]
+    if len(old) <= len(new) and not any(map(is_not, old, new, strict=False)):  # no key is gone
+        keys = [*compress(new, map(is_not, old.values(), new.values(), strict=False)), *islice(new, len(old), None)]
     else:
         keys = [key for key in {**old, **new} if old.get(key, _GONE) is not new.get(key, _GONE)]
     return [(key, old.get(key, _GONE), new.get(key, _GONE)) for key in keys]

@@ -123,7 +123,7 @@ class Inbox(NamedTuple):
 
 
 def this_python() -> str:
-    """Returns the part of Python's version that influences a run, such as "3.11"."""
+    """Returns the part of Python's version that influences a run, such as "3.15"."""
     return f"{sys.version_info.major}.{sys.version_info.minor}"
 
 
@@ -135,7 +135,7 @@ def _read_head(path: Path, file: IO[bytes]) -> InboxHead:
     line = file.readline(_LONGEST_HEAD)
     try:
         found = msgspec.json.decode(line)
-    except (msgspec.MsgspecError, UnicodeDecodeError):
+    except msgspec.MsgspecError, UnicodeDecodeError:
         found = None
     if not isinstance(found, dict) or found.get("format") != FORMAT:
         raise UsageError(f"{path} is not a recorded inbox: its first line does not name the format {FORMAT}")

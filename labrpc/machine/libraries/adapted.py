@@ -126,7 +126,7 @@ def _uvloop(full: str, asyncio: Any) -> ModuleType:
     def deprecated(name: str) -> Any:
         if name != "EventLoopPolicy":
             raise AttributeError(f"module {full!r} has no attribute {name!r}")
-        return asyncio.DefaultEventLoopPolicy  # since Python 3.14, merely reading this name gives a warning
+        return asyncio.DefaultEventLoopPolicy  # merely reading this name gives a warning
 
     module = ModuleType(full)
     vars(module).update(Loop=asyncio.SelectorEventLoop, new_event_loop=asyncio.SelectorEventLoop, run=run)

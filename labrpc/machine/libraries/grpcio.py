@@ -14,7 +14,7 @@ from typing import Any
 
 from labrpc.machine.libraries import refused
 
-OLDEST_TESTED, NEWEST_TESTED = "1.49.1", "1.86.1"
+OLDEST_TESTED, NEWEST_TESTED = "1.84.0", "1.86.1"
 
 _NATIVE = "grpc._cython.cygrpc"
 _PATCHED = "grpc._channel", "grpc._common", "grpc._server"

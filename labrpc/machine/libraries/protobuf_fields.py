@@ -51,9 +51,11 @@ def _hash(field: Any, original: None) -> int:
 
 
 _OF_MAPS: dict[str, _Method] = {"__contains__": _contains, "__hash__": _hash, "MergeFrom": _merge}
-_PATCHES: dict[str, dict[str, _Method]] = {
-    "RepeatedCompositeFieldContainer": {"__eq__": _equals, "append": _append, "pop": _pop},
-    "RepeatedScalarFieldContainer": {"__setitem__": _assign, "pop": _pop},
+_OF_MESSAGE_LISTS: dict[str, _Method] = {"__eq__": _equals, "append": _append, "pop": _pop}
+_OF_SCALAR_LISTS: dict[str, _Method] = {"__setitem__": _assign, "pop": _pop}
+_PATCHES = {
+    "RepeatedCompositeFieldContainer": _OF_MESSAGE_LISTS,
+    "RepeatedScalarFieldContainer": _OF_SCALAR_LISTS,
     "ScalarMap": _OF_MAPS,
     "MessageMap": _OF_MAPS,
 }

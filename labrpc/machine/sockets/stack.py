@@ -12,7 +12,7 @@ import ipaddress
 import itertools
 import socket as real
 from collections.abc import Callable, Iterable, Iterator
-from typing import Any, TypeVar
+from typing import Any
 
 from labrpc.base import python_internals
 from labrpc.base.host_names import is_clerk
@@ -21,8 +21,6 @@ from labrpc.machine.sockets.endpoints import Address, Channel, Endpoint, Listeni
 from labrpc.machine.virtual_stdlib.wait_queues import deadline_after
 from labrpc.storage.file_system.descriptors import Description, Descriptors, failure
 from labrpc.wire.frames import Consumed, Packet
-
-T = TypeVar("T")
 
 ANY, LOOPBACK = "0.0.0.0", "127.0.0.1"
 
@@ -159,7 +157,7 @@ class Stack:
         if host.left < 0:
             host.slow_step()
 
-    def wait(self, endpoints: Iterable[Endpoint], ready: Callable[[], T], timeout: float | None, what: str) -> T:
+    def wait[T](self, endpoints: Iterable[Endpoint], ready: Callable[[], T], timeout: float | None, what: str) -> T:
         """Waits until `ready()` is true or `timeout` seconds have passed, and returns the last value of `ready()`.
 
         Only a change to one of `endpoints` wakes the thread. `what` describes the wait in reports.

@@ -180,7 +180,6 @@ _FILLS: dict[str, Fill] = {
     "importlib.metadata": _metadata,
     "io": lambda host, modules, module: file_modules.io_namespace(),
     "mmap": lambda host, modules, module: mmap.namespace(),
-    "pathlib._local": _of_files,  # where Python 3.13 defines the classes
     "pdb": lambda host, modules, module: breakpoints.pdb_namespace(host),
     "pickle": lambda host, modules, module: pickling.namespace(host),
     "posix": lambda host, modules, module: vars(host.loader.import_module("os")) | {"__name__": "posix"},

@@ -15,7 +15,6 @@ import gc
 import io
 import operator
 import os
-import sys
 import threading
 from collections.abc import Callable
 from typing import Any
@@ -154,8 +153,6 @@ class FileIO(io.RawIOBase):
         self.name = file
         self._fd, self._closefd = fd, closefd
         self._mode = f"{access}b+" if "+" in mode else f"{access}b"
-        if self._mode == "wb+" and sys.version_info < (3, 15):
-            self._mode = "rb+"
 
     closefd = property(lambda self: self._closefd)
     mode = property(lambda self: self._mode)

@@ -58,7 +58,7 @@ def _connections(host: Any, native: Any) -> dict[str, Any]:
     else:
         try:
             from labrpc.machine.stdlib.sqlite_vfs import Vfs
-        except (ImportError, OSError, AttributeError):
+        except ImportError, OSError, AttributeError:
             reason = ": ctypes cannot reach sqlite3_vfs_register in this Python; use one with a shared SQLite library"
             classes = _in_memory(native, reason)
         else:

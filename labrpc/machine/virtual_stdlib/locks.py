@@ -14,7 +14,7 @@ import sys
 from collections import deque
 from collections.abc import Callable
 from types import CodeType
-from typing import Any, Self, TypeVar
+from typing import Any, Self
 
 from labrpc.base.context import HostEnded
 from labrpc.machine import diagnosis
@@ -27,8 +27,6 @@ from labrpc.machine.virtual_stdlib.wait_queues import (
     deadline_after,
     notify,
 )
-
-T = TypeVar("T")
 
 _OUTSIDE = GreenThread(0, "outside the host's threads")
 """Owns the locks that are taken outside the host's threads, for example by a `__del__` during garbage collection."""
@@ -262,12 +260,10 @@ class RLock(_OwnedLock):
         if self._lab_stalls and self._lab_host.is_holding:
             self._lab_host.may_hold()
 
-    if sys.version_info >= (3, 14):
-
-        def locked(self) -> bool:
-            if self._observer is not None:
-                self._observer.acquire(self)
-            return self.owner is not None
+    def locked(self) -> bool:
+        if self._observer is not None:
+            self._observer.acquire(self)
+        return self.owner is not None
 
     def __enter__(self) -> bool:
         self._may_stall()
@@ -308,7 +304,7 @@ class RLock(_OwnedLock):
         self._count = count
 
 
-_LOCK_METHODS = ("_is_owned", "_release_save", "_acquire_restore", *(["locked"] if sys.version_info >= (3, 14) else []))
+_LOCK_METHODS = ("_is_owned", "_release_save", "_acquire_restore", "locked")
 """The methods that a `Condition` copies from its lock, besides `acquire` and `release`."""
 
 
@@ -395,7 +391,7 @@ class Condition(HostObject):
             self._waiters.remove(waiter)
         return notified
 
-    def wait_for(self, predicate: Callable[[], T], timeout: float | None = None) -> T:
+    def wait_for[T](self, predicate: Callable[[], T], timeout: float | None = None) -> T:
         """Waits until `predicate()` is true, or for `timeout` seconds, and returns the predicate's last value."""
         deadline = None if timeout is None else deadline_after(self._lab_host, max(timeout, 0))
         over = timeout is not None and timeout <= 0

@@ -9,7 +9,6 @@ from __future__ import annotations
 import base64
 import hmac
 import random as real_random
-import sys
 import uuid as real_uuid
 from typing import Any
 
@@ -128,10 +127,8 @@ def uuid_namespace(host: Kernel) -> dict[str, Any]:
 
     def uuid8(a: int | None = None, b: int | None = None, c: int | None = None) -> real_uuid.UUID:
         parts = (random_bits(host, size) if part is None else part for part, size in ((a, 48), (b, 12), (c, 62)))
-        made: real_uuid.UUID = real_uuid.uuid8(*parts)  # type: ignore[attr-defined]
-        return made
+        return real_uuid.uuid8(*parts)
 
-    since_3_14 = {"uuid6": uuid6, "uuid7": uuid7, "uuid8": uuid8} if sys.version_info >= (3, 14) else {}
     kept = (
         "NAMESPACE_DNS",
         "NAMESPACE_OID",
@@ -148,8 +145,16 @@ def uuid_namespace(host: Kernel) -> dict[str, Any]:
         "uuid3",
         "uuid5",
     )
-    contents = {name: getattr(real_uuid, name) for name in kept if hasattr(real_uuid, name)}
-    return {**contents, "getnode": getnode, "uuid1": uuid1, "uuid4": uuid4, **since_3_14}
+    contents = {name: getattr(real_uuid, name) for name in kept}
+    return {
+        **contents,
+        "getnode": getnode,
+        "uuid1": uuid1,
+        "uuid4": uuid4,
+        "uuid6": uuid6,
+        "uuid7": uuid7,
+        "uuid8": uuid8,
+    }
 
 
 # ------------------------------------------------------------------ secrets

@@ -112,7 +112,7 @@ class Thread(HostObject):
         if group is not None:
             raise ValueError("group argument must be None for now")
         super().__init__()
-        if context is not None:  # since Python 3.14
+        if context is not None:
             self._lab_context = context
         self._target = target
         self._lab_makers = calling_lines()

@@ -12,11 +12,9 @@ import os
 import stat
 import threading
 from collections.abc import Callable, Iterable
-from typing import Any, TypeVar
+from typing import Any
 
 from labrpc.storage.file_system.constants import O_ACCMODE, O_NONBLOCK, O_RDONLY, O_RDWR, O_WRONLY
-
-T = TypeVar("T")
 
 POLLIN, POLLOUT = 1, 4
 _LIMIT = 1 << 20
@@ -170,7 +168,7 @@ class Descriptors:
     def writev(self, fd: int, buffers: Iterable[Any], /) -> int:
         return self.write(fd, b"".join(buffers))
 
-    def _unlocked(self, wait: Callable[..., T], *args: Any) -> T:
+    def _unlocked[T](self, wait: Callable[..., T], *args: Any) -> T:
         self.mu.release()
         try:
             return wait(*args)

@@ -128,7 +128,7 @@ def _place_of(name: str, folders: tuple[Path, ...]) -> Path | None:
         spec = ("." not in name and PathFinder.find_spec(name, list(map(str, folders)))) or importlib.util.find_spec(
             name
         )
-    except (ImportError, ValueError):
+    except ImportError, ValueError:
         return None
     if spec is not None and spec.submodule_search_locations:
         return Path(next(iter(spec.submodule_search_locations))).resolve()

@@ -3,13 +3,10 @@
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
-from typing import TypeVar
 
 from labrpc.base.random_streams import Stream
 
 __all__ = ["Draws"]
-
-T = TypeVar("T")
 
 
 class Draws:
@@ -25,14 +22,14 @@ class Draws:
         """Returns True with probability 1 / `cases`."""
         return not self.below(cases)
 
-    def choice(self, *options: T) -> T:
+    def choice[T](self, *options: T) -> T:
         return options[self.below(len(options))]
 
-    def weighted(self, weights: Mapping[T, int]) -> T:
+    def weighted[T](self, weights: Mapping[T, int]) -> T:
         """Returns a key of `weights`, with a probability proportional to its value."""
         return self.choice(*(key for key, weight in weights.items() for _ in range(weight)))
 
-    def shuffled(self, items: Sequence[T]) -> list[T]:
+    def shuffled[T](self, items: Sequence[T]) -> list[T]:
         """Returns `items` in random order. It uses a single draw, so `len(items)` does not affect later choices."""
         rest, number, order = list(items), self.below(1 << 62), []
         while rest:

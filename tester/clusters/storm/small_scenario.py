@@ -15,7 +15,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Collection, Mapping, Sequence
 from functools import partial
-from typing import Any, TypeVar
+from typing import Any
 
 from labrpc.base.host_names import host_title, is_clerk
 from labrpc.simulation.network import Fate
@@ -29,8 +29,6 @@ from tester.clusters.storm.draws import Draws
 
 __tracebackhide__ = True
 
-T = TypeVar("T")
-Job = TypeVar("Job", bound=Callable[[Draws, Any], object])
 
 _STREAMS = "event/storm/small"
 
@@ -60,7 +58,7 @@ class SmallDraws(Draws):
     def one_in(self, cases: int) -> bool:
         return cases == 1
 
-    def choice(self, *options: T) -> T:
+    def choice[T](self, *options: T) -> T:
         return options[0]
 
     def spread(self, low: int, high: int) -> int:
@@ -78,7 +76,9 @@ class SmallScenario:
         self._end = 0.0
         """When the last fault is over."""
 
-    def play(self, work: Mapping[Job, Sequence[Any]], until: Callable[[], object]) -> dict[tuple[Job, int], Task]:
+    def play[Job: Callable[[Draws, Any], object]](
+        self, work: Mapping[Job, Sequence[Any]], until: Callable[[], object]
+    ) -> dict[tuple[Job, int], Task]:
         """Runs each job once for each actor, and waits until all faults are over.
 
         Returns the tasks by (job, actor index).

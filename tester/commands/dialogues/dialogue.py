@@ -8,7 +8,7 @@ from __future__ import annotations
 import itertools
 from collections.abc import Callable, Sequence
 from dataclasses import replace
-from typing import Any, TypeVar
+from typing import Any
 
 from labrpc.base.verdict import Rule
 from tester.base.text import listed
@@ -23,17 +23,15 @@ from tester.judge.graded_rules import SENDS_AGAIN, STEADY_TERM, STEPS_DOWN
 from tester.judge.progress import APPLIED_IN_TIME, LEADER_IN_TIME
 from tester.trace.raft_exchanges import APPEND, INSTALL, VOTE
 
-T = TypeVar("T")
-
 _PROMPT = 0.02
 """The test can rely on a reply within this many seconds to arrive before the server's call times out."""
 
 
-def _pick(choice: int, *values: T) -> T:
+def _pick[T](choice: int, *values: T) -> T:
     return values[choice % len(values)]
 
 
-def _recent(choice: int, values: Sequence[T]) -> T:
+def _recent[T](choice: int, values: Sequence[T]) -> T:
     """Picks one of `values`, usually the last. Picking an earlier one simulates a delayed message."""
     return values[-1 - _pick(choice, 0, 0, 0, 0, 0, 1, 2, choice // 8) % len(values)]
 

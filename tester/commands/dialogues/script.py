@@ -8,11 +8,9 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from dataclasses import dataclass, replace
-from typing import NamedTuple, TypeVar
+from typing import NamedTuple
 
 from labrpc.base.random_streams import Streams
-
-T = TypeVar("T")
 
 _WEIGHTS = {
     "elect": 5, "write": 2, "replicate": 2, "ask": 5, "append": 6, "install": 3, "repeat": 2,
@@ -73,7 +71,7 @@ def draw_script(seed: int) -> Script:
     """Draws the script for `seed`. Each script omits some actions and favours others, so that rare sequences occur."""
     draw = Streams(seed).stream("dialogue").draw
 
-    def pick(*choices: T) -> T:
+    def pick[T](*choices: T) -> T:
         return choices[draw(len(choices))]
 
     phrases = ["ask", *(phrase for phrase, weight in _WEIGHTS.items() for _ in range(weight * pick(0, 1, 1, 3)))]

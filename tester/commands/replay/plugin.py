@@ -136,7 +136,7 @@ class _Inspected:
         with contextlib.nullcontext() if flags.record is None else without_prompts(config):
             error = self._test.attempt(run)
         _save_inbox(self._test.item, run, flags)
-        if run.stopped_at_until or run.failed_at_until:
+        if flags.until_ns is not None and (run.stopped_at_until or run.failed_at_until):
             at = min(run.clusters[-1].coordinator.now, flags.until_ns)
             _say(config, stopped_run_text(run.clusters[-1], at, colour=wants_colour(config)))
         return error

@@ -73,7 +73,7 @@ def _decoded(payload: bytes) -> msgspec.Raw:
     """Decodes `payload` and returns it as JSON. The results are cached, since heartbeats repeat."""
     try:
         return msgspec.Raw(_encoder.encode(_value(decode_record(payload))))
-    except (CodecError, RecursionError, _NoValue):
+    except CodecError, RecursionError, _NoValue:
         return msgspec.Raw(_encoder.encode({"undecoded": _base64(payload)}))
 
 

@@ -143,7 +143,9 @@ class LogColumns:
 
     def header(self) -> str:
         names = [_clipped(host_title(host), self.column) for host in self._hosts]
-        return self._row(self._paint(f"{'time':>{self._time_width}}", 2), map(self._paint.server, names, self._hosts))
+        return self._row(
+            self._paint(f"{'time':>{self._time_width}}", 2), map(self._paint.server, names, self._hosts, strict=False)
+        )
 
     def rows(self, line: LogLine) -> Iterator[str]:
         """Yields the rows that show `line`. There are several if its text has to be wrapped."""

@@ -75,7 +75,7 @@ def _classes(folder: str, text_by_file: Mapping[str, str]) -> Iterator[dict[str,
             continue
         try:
             tree = ast.parse(text.removeprefix("\N{BYTE ORDER MARK}"), file)
-        except (SyntaxError, ValueError):  # the run reports the error, if a server imports this file
+        except SyntaxError, ValueError:  # the run reports the error, if a server imports this file
             continue
         for node in ast.walk(tree):
             if isinstance(node, ast.ClassDef):

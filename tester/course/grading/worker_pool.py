@@ -11,7 +11,7 @@ import os
 import shutil
 from collections.abc import Callable, Generator, Iterable, Iterator
 from pathlib import Path
-from typing import Protocol, TypeVar
+from typing import Protocol
 
 from msgspec.structs import replace
 
@@ -26,9 +26,6 @@ from tester.engine.pool import Limits, Lost, WorkerProcess, in_parallel
 from tester.engine.result import Result
 from tester.engine.run_inputs import InputWatch
 from tester.engine.status import Status
-
-T = TypeVar("T")
-R = TypeVar("R")
 
 _MOST_JOBS = 400
 _MOST_SUBMISSIONS = 40
@@ -156,7 +153,7 @@ class LocalPool:
                     self._inputs.check()
                 yield task.job, result
 
-    def each(self, items: Iterable[T], do: Callable[[Worker, T], R]) -> Generator[tuple[T, R]]:
+    def each[T, R](self, items: Iterable[T], do: Callable[[Worker, T], R]) -> Generator[tuple[T, R]]:
         """Calls `do` with a free worker for each item; see `in_parallel`."""
         todo = iter(items)
         return in_parallel(self._workers, lambda: next(todo, None), do)

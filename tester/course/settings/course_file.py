@@ -9,6 +9,7 @@ test, so whether a [test.NAME] exists is checked later, by `rules_of`.
 from __future__ import annotations
 
 import datetime
+import re
 import zoneinfo
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
@@ -112,7 +113,15 @@ class Course(Declarations):
         return "" if self.path is None else f"{self.path}: "
 
     def python_for(self, lab: Path | None) -> str:
-        """Returns the version of Python that grades the work from `lab`, such as "3.12", or "" if it is unknown."""
+        """Returns the version of Python that grades the work from `lab`, such as "3.15", or "" if it is unknown.
+
+        Raises:
+            UsageError: the course names a version that is too old. Commands that run no code still accept such a file.
+        """
+        if self.python and not PYTHON_VERSION.fullmatch(self.python):
+            raise UsageError(
+                f'{self.where}python is "{self.python}", which is too old for raftlab; write "3.15" or newer'
+            )
         if self.python or lab is None:
             return self.python
         return python_of(lab)
@@ -209,8 +218,8 @@ def _read_python(top: CourseTable) -> str:
     version = top.value("python")
     if version is None:
         return ""
-    if not isinstance(version, str) or not PYTHON_VERSION.fullmatch(version):
-        raise top.wrong("python", f'is {version!r}, not a version from "3.11" on, with two numbers and in quotes')
+    if not isinstance(version, str) or not re.fullmatch(r"3\.\d+", version):
+        raise top.wrong("python", f'is {version!r}, not a version such as "3.15", with two numbers and in quotes')
     return version
 
 

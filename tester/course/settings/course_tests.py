@@ -162,5 +162,5 @@ def _parsed(source: bytes) -> ast.Module:
     """Parses a module. Invalid Python counts as empty: it earns no points under pytest either."""
     try:
         return ast.parse(source)
-    except (SyntaxError, ValueError, RecursionError, MemoryError):
+    except SyntaxError, ValueError, RecursionError, MemoryError:
         return ast.Module([], [])

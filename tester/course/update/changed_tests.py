@@ -18,7 +18,7 @@ def changed_tests(before: bytes, after: bytes) -> str:
     """
     try:
         old, new = _tests(before), _tests(after)
-    except (SyntaxError, ValueError):  # a student may be editing it
+    except SyntaxError, ValueError:  # a student may be editing it
         return ""
     gone = {code: name for name, code in old.items() if name not in new}
     renamed = {name: gone.pop(code) for name, code in new.items() if name not in old and code in gone}

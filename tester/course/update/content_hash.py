@@ -34,7 +34,7 @@ def content_hash(path: str, content: bytes) -> str:
         if path == COURSE:
             rules = _without_deadlines(parse_toml(decoded(content)))
             return _hash(json.dumps(rules, sort_keys=True, default=str).encode())
-    except (SyntaxError, ValueError, RecursionError):  # a file that cannot be parsed is compared as text
+    except SyntaxError, ValueError, RecursionError:  # a file that cannot be parsed is compared as text
         pass
     return _hash(content if b"\0" in content else content.replace(b"\r\n", b"\n"))
 

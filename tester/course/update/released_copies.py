@@ -31,5 +31,5 @@ def copy_in(lab: Path, path: str) -> bytes | None:
     try:
         with zipfile.ZipFile(lab / COPIES) as archive:
             return archive.read(path)
-    except (OSError, KeyError, EOFError, zipfile.BadZipFile, zlib.error):
+    except OSError, KeyError, EOFError, zipfile.BadZipFile, zlib.error:
         return None

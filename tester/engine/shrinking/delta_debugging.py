@@ -21,11 +21,8 @@ import re
 import time
 from collections.abc import Callable, Hashable, Iterable, Sequence
 from dataclasses import dataclass
-from typing import Generic, TypeVar
 
 from labrpc.errors import UsageError
-
-T = TypeVar("T", bound=Hashable)
 
 _FEW = 16
 """If there are at most this many groups, the search tries keeping each group alone."""
@@ -81,7 +78,7 @@ class _BudgetSpent(Exception):
     """The budget is used up."""
 
 
-class Shrinker(Generic[T]):
+class Shrinker[T: Hashable]:
     """Searches for a minimal subset of `items` that still causes the same failure.
 
     Args:

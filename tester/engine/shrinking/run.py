@@ -115,7 +115,7 @@ def shrink_run(
     )
 
 
-def failure_kind(error: BaseException) -> Hashable:
+def failure_kind(error: BaseException) -> tuple[object, ...]:
     """Returns a key that is equal for two errors if shrinking counts them as the same failure.
 
     It holds the error's type, the verdict's kind, the exception that a thread died of, and the call that failed.

@@ -140,7 +140,7 @@ def secret_text(course: Course) -> str:
     try:
         read_secret(path)
         return decoded(path.read_bytes()).strip()
-    except (UsageError, UnicodeDecodeError):
+    except UsageError, UnicodeDecodeError:
         return ""
 
 

@@ -69,7 +69,7 @@ def do_task(task: Task, *, limits: Limits, suite: str, python: str, allow_unsand
 
     Args:
         suite: the digest of the tester and the tests, without their data, on the machine where the grading began.
-        python: the version of Python on that machine, such as "3.12".
+        python: the version of Python on that machine, such as "3.15".
 
     Raises:
         UsageError: this machine has a different version of Python, the tester or the tests, one of their Python

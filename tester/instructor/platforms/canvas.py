@@ -162,7 +162,7 @@ def read_submissions(path: Path) -> Table | None:
             rest = rest[end:].lstrip()
             for entry in page:
                 rows.append(SheetRow(f"{path}, entry {len(rows) + 1}", _cells_of_entry(entry)))
-    except (ValueError, LookupError, TypeError, AttributeError, RecursionError):
+    except ValueError, LookupError, TypeError, AttributeError, RecursionError:
         return None
     columns = ("user id", "name", SECONDS_LATE)
     return Table(columns, tuple(rows), columns) if rows else None

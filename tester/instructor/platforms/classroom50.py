@@ -110,7 +110,7 @@ VERSION = "{python}"
 def install(folder):
     """Installs the lab in a new environment; returns its Python."""
     python = folder + "/bin/python"
-    # If the runner lacks the course's version of Python, `tester check` says so, and looks for newer code itself.
+    # If the runner lacks the course's version of Python, `tester check` says so.
     courses_python = shutil.which("python" + VERSION) if VERSION else None
     subprocess.run([courses_python or sys.executable, "-I", "-m", "venv", folder], check=True)
     subprocess.run([python, "-I", "-m", "pip", "install", "-q", "-c", "constraints.txt", "-e", "."], check=True)

@@ -147,5 +147,5 @@ def users_in(metadata: Path) -> list[str] | None:
     """Returns the ids of the students in an autograder's submission_metadata.json, or None if they are unknown."""
     try:
         return sorted(str(user.get("id") or user["email"]) for user in json.loads(metadata.read_bytes())["users"])
-    except (OSError, ValueError, LookupError, TypeError, AttributeError):
+    except OSError, ValueError, LookupError, TypeError, AttributeError:
         return None

@@ -12,6 +12,7 @@ from dataclasses import replace
 from pathlib import Path, PurePosixPath
 
 from labrpc.analysis.replay.recorded_inbox import this_python
+from raftlab.labs import PYTHON_VERSION
 from tester.base.material import SKELETON
 from tester.course.settings.course_file import NO_COURSE, Course
 from tester.course.settings.course_tests import check_course_tests
@@ -61,8 +62,8 @@ def _python_of(course: Course, earlier: Marker | None) -> str:
     """Returns the course's version of Python. Unless the course names one, it is that of the lab's first release."""
     if course.path is None:
         return ""
-    recorded = earlier.python if earlier else ""
-    return course.python or recorded or this_python()
+    recorded = earlier.python if earlier and PYTHON_VERSION.fullmatch(earlier.python) else ""
+    return course.python_for(None) or recorded or this_python()
 
 
 def _with_only(parts: tuple[str, ...], release: Release, manifest: Manifest, course: Course) -> Release:

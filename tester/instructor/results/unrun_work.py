@@ -160,5 +160,5 @@ def _syntax_errors(path: str, source: bytes) -> Iterator[str]:
             compile(ast.parse(source), path, "exec", dont_inherit=True)
     except SyntaxError as error:
         yield f"{path}:{error.lineno} has a syntax error: {error.msg}"
-    except (ValueError, RecursionError):  # the run reports that
+    except ValueError, RecursionError:  # the run reports that
         return

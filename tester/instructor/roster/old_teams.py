@@ -8,9 +8,9 @@ Two cases cannot be recovered from the database alone. A team with one member lo
 
 from __future__ import annotations
 
-import os
 import re
 from collections.abc import Iterable
+from itertools import takewhile
 
 from tester.course.submission.submission_names import alike
 from tester.instructor.roster.downloads.identity import Identity, owner_of, spellings
@@ -26,7 +26,7 @@ def names_of_copies(records: SemesterRecords, part: str) -> dict[str, list[str]]
     `lab-2a-team-red` and `lab-2a-team-blue`, the first team may be called `red`, `team-red`, and so on.
     """
     work = {key: works[part] for key, works in records.work.items() if part in works and works[part].handed_in}
-    common = os.path.commonprefix([copy.handed_in for copy in work.values()])  # noqa: RUF071 (these are no paths)
+    common = _common_start([copy.handed_in for copy in work.values()])
     starts, found = [0, *(dash.end() for dash in re.finditer("-", common))], {}
     for key, copy in work.items():
         student, owner = records.roster.students.get(key), owner_of(copy.handed_in)
@@ -34,6 +34,11 @@ def names_of_copies(records: SemesterRecords, part: str) -> dict[str, list[str]]
         if student is not None and student.old_title and alike(copy.original or key) not in map(alike, names):
             found[key] = names
     return found
+
+
+def _common_start(texts: list[str]) -> str:
+    columns = map(set, zip(*texts, strict=False))
+    return "".join(letters.pop() for letters in takewhile(lambda letters: len(letters) == 1, columns))
 
 
 def name_old_teams(records: SemesterRecords, teams: TeamNames, listed: Iterable[Identity]) -> None:

@@ -16,10 +16,7 @@ from tester.course.grading.allowances import Allowance
 from tester.course.grading.scores import score
 from tester.course.settings.course_rules import Rules
 from tester.course.settings.days_late import time_after
-from tester.course.submission.given_files import own_files
-from tester.course.submission.newer_python import why_too_new
-from tester.course.submission.read_submission import digest_of
-from tester.course.submission.submission import Refusal, Submission
+from tester.course.submission.submission import Submission
 from tester.course.submission.submission_names import readable
 from tester.instructor.platforms import moodle
 from tester.instructor.platforms.classroom50 import all_new
@@ -71,8 +68,6 @@ def read_class(
         UsageError: a submission does not exist, or a list is invalid, ambiguous or in conflict with the roster.
     """
     hand_in = _take_submissions(records, request, rules, term, outcomes)
-    python = request.course.python_for(request.course.instructor.place("lab"))
-    hand_in = [_refused_if_too_new(item, rules.parts, python) for item in hand_in]
     if ignored := passed_over(request.submissions):
         warn(
             err,
@@ -87,18 +82,6 @@ def read_class(
     notes = [f"{plain(titles[key])}: {note}" for key, work in results.items() for note in work.notes]
     warn(err, *doubtful(hand_in), *dict.fromkeys(warnings), *notes)
     return download
-
-
-def _refused_if_too_new(hand_in: HandIn, parts: Sequence[str], python: str) -> HandIn:
-    """Refuses work that needs a newer version than `python`. It may have passed at home, so it gets no final 0."""
-    work = hand_in.result
-    if isinstance(work, Refusal):
-        return hand_in
-    reason = why_too_new(work, parts, python)
-    if not reason:
-        return hand_in
-    content = digest_of(own_files(work.files))  # by this hash, a repair stays in the place of the same upload
-    return replace(hand_in, result=Refusal(work.name, reason, work.original, handed_in=work.handed_in, content=content))
 
 
 def _take_submissions(

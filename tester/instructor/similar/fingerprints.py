@@ -65,7 +65,7 @@ def functions_in(source: bytes) -> tuple[Function, ...] | None:
     try:
         with warnings.catch_warnings(action="ignore"):
             tree = ast.parse(source)
-    except (SyntaxError, ValueError, RecursionError, MemoryError):  # the last two: it is nested too deeply
+    except SyntaxError, ValueError, RecursionError, MemoryError:  # the last two: it is nested too deeply
         return None
     bodies = (node.body for node in ast.walk(tree) if isinstance(node, ast.FunctionDef | ast.AsyncFunctionDef))
     return tuple(tuple(_shapes(body)) for body in bodies)

@@ -96,7 +96,7 @@ def _formulas(title: str, sheets: Mapping[str, SheetXml], names: Mapping[str, st
             elif not element.text:
                 text = shared[element.attributes["si"]].translate_formula(str(place))
             reads = _reads(text, title, sheets, names)
-        except (LookupError, ValueError, TokenizerError, TranslatorError):  # syntax that openpyxl does not know
+        except LookupError, ValueError, TokenizerError, TranslatorError:  # syntax that openpyxl does not know
             reads = None
         yield _Formula(place, fills, reads)
 

@@ -25,16 +25,16 @@ from bisect import bisect_left
 from collections.abc import Callable, Hashable, Sequence
 from dataclasses import dataclass, field
 from math import inf
-from typing import Any, TypeAlias
+from typing import Any
 
 from tester.porcupine.evidence.explain import where
 from tester.porcupine.model import Decision, Finding
 from tester.porcupine.operation_timeline import Operation, end_of
 
-_Describe: TypeAlias = Callable[[Any, Any], str]
-_Placed: TypeAlias = "tuple[int, float, float, int]"
+type _Describe = Callable[[Any, Any], str]
+type _Placed = tuple[int, float, float, int]
 """(position within a chain, call, return, operation)."""
-_Places: TypeAlias = "dict[Any, tuple[_Chain, int]]"
+type _Places = dict[Any, tuple[_Chain, int]]
 """For each value that has a block: its chain, and the position in that chain at which the value is written."""
 
 _WRITES, _SEES, _REPLACES = range(3)

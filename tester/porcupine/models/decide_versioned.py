@@ -25,14 +25,14 @@ from bisect import bisect_left
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, replace
 from math import inf, nextafter
-from typing import Any, TypeAlias
+from typing import Any
 
 from tester.porcupine.evidence.explain import where
 from tester.porcupine.model import Decision, Finding
 from tester.porcupine.operation_timeline import Operation, end_of
 
-_Describe: TypeAlias = Callable[[Any, Any], str]
-_Interval: TypeAlias = "tuple[float, float, int]"
+type _Describe = Callable[[Any, Any], str]
+type _Interval = tuple[float, float, int]
 """(call, return, operation)."""
 
 _REFUSED = frozenset(("VERSION", "NO_KEY"))

@@ -48,7 +48,7 @@ import functools
 from collections import Counter
 from collections.abc import Iterator
 from dataclasses import fields, is_dataclass
-from typing import Any, TypeAlias
+from typing import Any
 
 from tester.porcupine.model import ANY_STATE, CheckResult, Model, Traits
 from tester.porcupine.model_steps import IMPOSSIBLE, Stepper
@@ -58,16 +58,16 @@ from tester.porcupine.search.explored_configurations import Memo
 from tester.porcupine.search.open_operations import BLIND, CHANGING, LOOKING, WAITING, OpenOperations
 
 # These four are plain tuples, because the search builds them at each step and a named tuple is slower to build.
-_Path: TypeAlias = "tuple[_Path, int, int] | None"
+type _Path = tuple[_Path, int, int] | None
 """A linked list of the steps that changed the state, newest first: (the earlier steps, stage, operation)."""
 
-_Configuration: TypeAlias = "tuple[int, int, Any]"
+type _Configuration = tuple[int, int, Any]
 """(used, credited, state). The stage is known from the context."""
 
-_Reached: TypeAlias = "tuple[int, int, int, Any, _Path]"
+type _Reached = tuple[int, int, int, Any, _Path]
 """(stage, used, credited, state, path): a configuration, and the steps that have led to it."""
 
-_Branching: TypeAlias = "tuple[int, int, int, Any, _Path, list[int]]"
+type _Branching = tuple[int, int, int, Any, _Path, list[int]]
 """The items of `_Reached`, followed by the candidates that have not been tried in that configuration."""
 
 _JUST_RETURN = -1

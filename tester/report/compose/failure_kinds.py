@@ -12,7 +12,7 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
-from typing import Any, NamedTuple, TypeVar
+from typing import Any, NamedTuple
 
 import msgspec
 
@@ -26,12 +26,10 @@ from tester.engine.risks import is_only_risk
 from tester.judge.old_verdicts import OLD
 from tester.report.topics import topic_of
 
-F = TypeVar("F")
-
 _SEEDS_SHOWN = 6
 
 
-def alike(failures: Iterable[F], verdict_of: Callable[[F], Verdict | None]) -> list[list[F]]:
+def alike[F](failures: Iterable[F], verdict_of: Callable[[F], Verdict | None]) -> list[list[F]]:
     """Groups failures by kind. Within a group, they keep their order.
 
     The most frequent kind comes first. Ties go to the kind that occurred first.

@@ -6,7 +6,6 @@ import io
 import shutil
 import textwrap
 from collections.abc import Callable, Iterable, Sequence
-from typing import TypeVar
 
 from rich.console import Console
 from rich.panel import Panel
@@ -25,8 +24,6 @@ from tester.report.drawings.sequence_diagram import FAILURE, diagram_lines
 from tester.report.drawings.short_names import ShortNames
 from tester.report.omissions import CODE, STORY
 from tester.report.story.events import Story
-
-T = TypeVar("T")
 
 _MOST_OUTPUT = 300
 """Lines that servers printed are cut off after this many characters."""
@@ -102,7 +99,7 @@ class Sections:
             console.print(line, soft_wrap=self._columns is None or bool(line.no_wrap) or line.cell_len <= self.width)
         return out.getvalue().rstrip() + "\n"
 
-    def guarded(self, part: str, make: Callable[[], list[T]]) -> list[T]:
+    def guarded[T](self, part: str, make: Callable[[], list[T]]) -> list[T]:
         """Returns `make()`. If that fails, returns nothing, and `text` will say that `part` is missing."""
         with self.report.omissions.guard(part):
             return make()

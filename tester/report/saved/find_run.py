@@ -52,7 +52,7 @@ class KeptRun:
         try:
             data = (self.folder / RECORDING).read_bytes() if self.failure else b""
             return msgspec.msgpack.decode(data, type=Recording)
-        except (OSError, msgspec.MsgspecError):
+        except OSError, msgspec.MsgspecError:
             return None
 
     def cause(self) -> PageCause:
@@ -60,7 +60,7 @@ class KeptRun:
         try:
             data = (self.folder / CAUSE).read_bytes() if self.failure else b""
             return msgspec.convert(json.loads(data), PageCause, str_keys=True)
-        except (OSError, ValueError, msgspec.MsgspecError):
+        except OSError, ValueError, msgspec.MsgspecError:
             return NO_CAUSE
 
     def changes(self) -> str:

@@ -113,7 +113,7 @@ def _recipe_of(folder: Path) -> _Recipe | None:
     try:
         recipe = msgspec.json.decode(recipe_file.read_bytes(), type=_Recipe)
         return recipe if recipe.identity == _identity(folder) else None
-    except (OSError, msgspec.MsgspecError):
+    except OSError, msgspec.MsgspecError:
         return None
 
 

@@ -10,7 +10,7 @@ import re
 from bisect import bisect_right
 from collections import Counter, defaultdict
 from collections.abc import Iterable, Mapping, Sequence
-from typing import NamedTuple, TypeVar
+from typing import NamedTuple
 
 from labrpc.analysis.recording.raft_samples import RaftSampler, Sample, Scalar, role_named
 from labrpc.analysis.recording.recording import NOT_LEADER, Variable
@@ -20,7 +20,6 @@ from tester.trace.raft_run import RaftRun
 TIMER = re.compile(r"timeout|timer|deadline|elapsed|countdown|tick(?!et)", re.IGNORECASE)
 """Occurs in the name of a timer. A timer that counts ticks or milliseconds cannot be recognised by its type."""
 
-T = TypeVar("T")
 
 _USUAL_NAMES = {
     Variable.TERM: re.compile(r"(current|curr?|my)?term"),
@@ -38,7 +37,7 @@ def has_usual_name(path: str, variable: Variable) -> bool:
     return _USUAL_NAMES[variable].fullmatch(name) is not None
 
 
-def agreed(values: Iterable[T]) -> T | None:
+def agreed[T](values: Iterable[T]) -> T | None:
     """Returns the value that all of `values` have, or None if they differ."""
     distinct_values = set(values)
     return distinct_values.pop() if len(distinct_values) == 1 else None

@@ -34,7 +34,7 @@ def test_joins_and_leaves_balance_with_the_fewest_moves(shards, joining, leaving
             for larger in combinations(new.groups, more)
         )
         assert {new.shards.count(group) for group in new.groups} <= {each, each + 1}
-        assert sum(map(int.__eq__, old.shards, new.shards)) == most_kept
+        assert sum(map(int.__eq__, old.shards, new.shards, strict=True)) == most_kept
         assert new.number == 4
         assert Configuration.parse(str(new)) == new == copy.deepcopy(new)
 

@@ -32,7 +32,6 @@ _ONLY_ON_LINUX = {
         "SCHED_(BATCH|DEADLINE|IDLE|NORMAL|RESET_ON_FORK)", "sched_[gs]et(affinity|param|scheduler)",
         "sched_rr_get_interval", "copy_file_range", "fdatasync", "getrandom", "memfd_create", "pidfd_open", "pipe2",
         "posix_fadvise", "posix_fallocate", "setns", "splice", "unshare",
-        *(["waitid.*"] if sys.version_info < (3, 13) else []),
     ],
     "_signal": ["SIG(CLD|POLL|PWR|RTMAX|RTMIN|STKFLT)", "pidfd_send_signal", "sig(timedwait|waitinfo)"],
     "_socket": [

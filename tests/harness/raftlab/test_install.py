@@ -108,14 +108,14 @@ def test_with_only_python_3_9_two_lines_say_what_to_install(kind, old, tmp_path)
         folder, arguments = students_lab(lab), ["install.py"]
     printed = run(folder, old / "python3", *arguments, expected=2, PATH=str(old), HOME=str(tmp_path))
     needed, remedy = printed.splitlines()
-    assert "3.11 or newer" in needed
+    assert "3.15 or newer" in needed
     assert "python.org" in remedy
     assert not (lab / ".venv").exists()
 
 
 def test_make_uses_the_python_that_it_is_told_to(old, old_then_new, tmp_path):
     lab = students_lab(tmp_path)
-    assert "3.11 or newer" in run(lab, "make", "2A", f"PYTHON={old / 'python3'}", expected=2, PATH=old_then_new)
+    assert "3.15 or newer" in run(lab, "make", "2A", f"PYTHON={old / 'python3'}", expected=2, PATH=old_then_new)
     assert not (lab / ".venv").exists()
 
 

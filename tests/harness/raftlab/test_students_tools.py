@@ -19,7 +19,6 @@ from tester.instructor.release.harness_wheel import with_wheel
 from tests.harness.conftest import ROOT
 from tests.harness.marks import weekly
 from tests.harness.own_pytest import outside_of_pytest
-from tests.harness.pythons import environment
 from tests.harness.raftlab.editor import debugged
 from tests.harness.students_labs import students_lab, unpacked, update_to
 
@@ -62,13 +61,11 @@ def with_raft(lab: Path, more: str = MORE) -> int:
     return source.partition("# a breakpoint")[0].count("\n") + 1
 
 
-@pytest.mark.parametrize("version", ["", *weekly("3.15")], ids=["this", "newest"])
-def test_a_debugger_stops_only_at_breakpoints_and_changes_nothing(lab, version):
-    python = environment(version, "debugpy") if version else sys.executable
+def test_a_debugger_stops_only_at_breakpoints_and_changes_nothing(lab):
     line, test = with_raft(lab), "tests/labs/test_2c_persistence.py::test_persist_basic"
     arguments = [test, "--seed", "1", "--junitxml"]
-    run(python, "-m", "pytest", *arguments, "plain.xml", folder=lab)
-    session = debugged(python, lab, [*arguments, "debugged.xml", "--timeout", "1"], [line], pause_s=1.5)
+    run(sys.executable, "-m", "pytest", *arguments, "plain.xml", folder=lab)
+    session = debugged(sys.executable, lab, [*arguments, "debugged.xml", "--timeout", "1"], [line], pause_s=1.5)
     assert "1 passed" in session.output
     assert len(session.stops) > 3, "the servers are restarted"
     assert set(session.stops) == {("breakpoint", "raft.py", line)}
@@ -113,12 +110,10 @@ def test_pulse(own_cluster):
 
 
 @pytest.mark.parametrize("clock", ["virtual", *weekly("real")])
-@pytest.mark.parametrize("version", ["", *weekly("3.15")], ids=["this", "newest"])
-def test_a_debugger_does_not_stop_at_a_crash_in_any_kind_of_thread(tmp_path, version, clock):
-    python = environment(version, "debugpy") if version else sys.executable
+def test_a_debugger_does_not_stop_at_a_crash_in_any_kind_of_thread(tmp_path, clock):
     (tmp_path / "pulse.py").write_text(THREADS)
     (tmp_path / "test_pulse.py").write_text(CRASH)
-    session = debugged(python, tmp_path, ["test_pulse.py", "--seed", "1", "--clock", clock], [])
+    session = debugged(sys.executable, tmp_path, ["test_pulse.py", "--seed", "1", "--clock", clock], [])
     assert "1 passed" in session.output
     assert session.stops == []
 
@@ -140,11 +135,20 @@ def test_a_fresh_lab_is_clean(lab):
     assert usual == of_root
 
 
-@pytest.mark.parametrize("version", ["", *weekly("3.15")], ids=["this", "newest"])
-def test_coverage_has_the_lines_that_ran_and_no_others(lab, version):
-    python = environment(version, "pytest-cov") if version else sys.executable
+def test_coverage_has_the_lines_that_ran_and_no_others(lab):
     line = with_raft(lab, MORE + "\n\ndef never_called():\n" + "    print()\n" * 300)
-    run(python, "-m", "pytest", "-k", "test_re_election", "--cov=raft", "--cov-report=json", "--seed", "1", folder=lab)
+    run(
+        sys.executable,
+        "-m",
+        "pytest",
+        "-k",
+        "test_re_election",
+        "--cov=raft",
+        "--cov-report=json",
+        "--seed",
+        "1",
+        folder=lab,
+    )
     whole = json.loads((lab / "coverage.json").read_text())["files"]["raft/raft.py"]
     covered = whole["functions"]
     assert covered["never_called"]["executed_lines"] == covered["Raft.install_snapshot"]["executed_lines"] == []

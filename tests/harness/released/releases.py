@@ -68,7 +68,7 @@ def check_out(release: str, folder: Path, *paths: str) -> Path:
     commit = COMMITS[release]
     try:
         subprocess.run(["git", "cat-file", "-e", commit], cwd=ROOT, capture_output=True, check=True)
-    except (OSError, subprocess.CalledProcessError):
+    except OSError, subprocess.CalledProcessError:
         pytest.skip(
             f"commit {commit[:7]} (release {release}) is missing; in a shallow clone, run git fetch --unshallow"
         )

@@ -113,7 +113,7 @@ def _compare(out: Console, folder: Path, made: dict[str, str], lost: list[str]) 
 def _text(file: Path) -> str | None:
     try:
         return file.read_text(encoding="utf-8")
-    except (OSError, UnicodeDecodeError):
+    except OSError, UnicodeDecodeError:
         return None
 
 

@@ -68,7 +68,7 @@ class Results:
             data = json.loads(line)
             subject, key = (data.pop("solution"), data.pop("schedule")), data.pop("key")
             trial = msgspec.convert(data, StoredRun)
-        except (ValueError, TypeError, KeyError, AttributeError, msgspec.ValidationError):
+        except ValueError, TypeError, KeyError, AttributeError, msgspec.ValidationError:
             return False
         if subject in self.keys:
             if key != self._key(subject, trial):

@@ -52,6 +52,6 @@ def _git(root: Path, *arguments: str) -> str:
         done = subprocess.run(
             ["git", "--no-optional-locks", *arguments], cwd=root, capture_output=True, text=True, check=True
         )
-    except (OSError, subprocess.CalledProcessError):
+    except OSError, subprocess.CalledProcessError:
         return ""
     return done.stdout.strip()

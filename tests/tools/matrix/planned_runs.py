@@ -2,16 +2,16 @@
 
 from __future__ import annotations
 
+import ast
 import hashlib
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from pathlib import Path
-from typing import Generic, TypeVar
 
 from tester.base.material import material_root
 from tester.clusters.run import Options
 from tester.engine import code_fingerprint as fingerprint
-from tester.engine.deciding_code import modules_named, parse
+from tester.engine.deciding_code import modules_named
 from tester.engine.graded import graded_parts, graded_tests
 from tester.instructor.samples.planted_changes import Planted
 from tests.tools.matrix.kept_results import Known, StoredRun, Subject
@@ -20,7 +20,6 @@ WORKER = "tests.tools.matrix.worker"
 """The module that the worker processes run."""
 _WORKER_FILE = Path(__file__).with_name("worker.py")
 
-P = TypeVar("P", bound=Planted)
 
 Group = Sequence[tuple[str, int]]
 """The runs of one part's tests, as (test, seed) pairs in the order in which they are to be made."""
@@ -41,7 +40,7 @@ def key_of(planted: Planted, root: Path) -> str:
 
 def worker_imports() -> list[str]:
     """Returns the names that the worker imports. All the code of the harness that it runs is reached from them."""
-    return list(modules_named(parse(_WORKER_FILE.read_bytes())))
+    return list(modules_named(ast.parse(_WORKER_FILE.read_bytes())))
 
 
 def keys_of_tests() -> dict[str, str]:
@@ -52,7 +51,7 @@ def keys_of_tests() -> dict[str, str]:
 
 
 @dataclass(frozen=True)
-class PlannedRuns(Generic[P]):
+class PlannedRuns[P: Planted]:
     """A solution and the runs to make on it.
 
     Attributes:

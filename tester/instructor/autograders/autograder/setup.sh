@@ -12,15 +12,15 @@ apt-get update
 DEBIAN_FRONTEND=noninteractive apt-get install -y --no-install-recommends \
     bubblewrap ca-certificates python3 python3-venv tzdata
 
-# The course's version of Python. If the course has none, every version from 3.11 on will do.
+# The course's version of Python. If the course has none, every version from 3.15 on will do.
 WANTED="$(sed -n 's/^python = "\(3\.[0-9]*\)"$/\1/p' "$SOURCE/course.toml")"
 
-if is_at_least 11 && [[ $(python3 --version) == "Python $WANTED"* ]]; then
+if is_at_least 15 && [[ $(python3 --version) == "Python $WANTED"* ]]; then
     PYTHON=python3
 elif is_at_least 10; then
-    # Ubuntu has few versions, and 22.04's python3.11 is a release candidate, so conda-forge's is installed with conda's
-    # library rattler. It gets a folder of its own: Gradescope's own programs need python3 to stay as it is.
-    WANTED="${WANTED:-3.13}"
+    # Ubuntu has few versions, so conda-forge's is installed with conda's library rattler. It gets a folder of its own:
+    # Gradescope's own programs need python3 to stay as it is.
+    WANTED="${WANTED:-3.15}"
     echo "the image has $(python3 --version): installing Python $WANTED from conda-forge in $SOURCE/python"
     WORK="$(mktemp -d)"
     trap 'rm -rf "$WORK"' EXIT
@@ -31,7 +31,7 @@ import asyncio, os, sys
 from rattler import VirtualPackage, install, solve
 
 async def main():
-    # cp313 is the usual build; cp313t has no global interpreter lock.
+    # cp315 is the usual build; cp315t has no global interpreter lock.
     wanted = [f"python {sys.argv[2]}.*", f"python_abi * *_cp{sys.argv[2].replace('.', '')}"]
     packages = await solve(["conda-forge"], wanted, virtual_packages=VirtualPackage.detect())
     await install(packages, sys.argv[1], show_progress=False)

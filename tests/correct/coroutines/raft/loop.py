@@ -19,11 +19,9 @@ import threading
 import time
 from collections.abc import Callable, Generator
 from dataclasses import dataclass, field
-from typing import Any, Generic, TypeVar
+from typing import Any
 
 __all__ = ["Change", "Coroutine", "Loop", "Reply", "Time", "Wait"]
-
-T = TypeVar("T")
 
 
 @dataclass(eq=False)
@@ -69,10 +67,10 @@ class Reply:
 
 
 Wait = Time | Change | Reply
-Coroutine = Generator[Wait, Any, None]
+Coroutine = Generator[Wait, Any]
 
 
-class Answer(Generic[T]):
+class Answer[T]:
     """What a thread that has asked the loop waits for: a result or an exception."""
 
     def __init__(self) -> None:
@@ -113,7 +111,7 @@ class Loop:
         """Adds a coroutine, which begins in this turn. For the loop's thread, or before `start`."""
         self.waiting[coroutine] = Time(-math.inf)
 
-    def ask(self, question: Callable[[], T], after_end: Callable[[], T]) -> T:
+    def ask[T](self, question: Callable[[], T], after_end: Callable[[], T]) -> T:
         """Runs `question` on the loop's thread, and returns its result, or raises its exception, when the turn is over.
 
         Once the loop has ended, nobody changes its state any more: then `after_end` runs here instead.
@@ -136,7 +134,7 @@ class Loop:
             self.news.notify()
             return True
 
-    def _reply_to(self, question: Callable[[], T], answer: Answer[T]) -> None:
+    def _reply_to[T](self, question: Callable[[], T], answer: Answer[T]) -> None:
         try:
             answer.result = question()
         except Exception as error:  # it belongs to the thread that asked

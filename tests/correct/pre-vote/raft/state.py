@@ -7,14 +7,11 @@ that its time is over when the server has another one, or none. So a late reply 
 from __future__ import annotations
 
 from dataclasses import dataclass
-from typing import TypeVar
 
 from labrpc import message
 from raft.messages import LogEntry
 
 __all__ = ["Campaign", "Leadership", "Saved", "reached_by_majority"]
-
-Number = TypeVar("Number", int, float)
 
 
 @message
@@ -49,6 +46,6 @@ class Leadership:
     """When each server last answered in this term."""
 
 
-def reached_by_majority(values: list[Number]) -> Number:
+def reached_by_majority[Number: (int, float)](values: list[Number]) -> Number:
     """The largest number that more than half of `values` reach."""
     return sorted(values, reverse=True)[len(values) // 2]

@@ -16,7 +16,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 from dataclasses import dataclass, field, replace
-from typing import Any, TypeAlias
+from typing import Any
 
 from raft.log import Log
 from raft.messages import (
@@ -57,8 +57,8 @@ __all__ = [
     "step",
 ]
 
-Request: TypeAlias = RequestVoteArgs | AppendEntriesArgs | InstallSnapshotArgs
-Reply: TypeAlias = RequestVoteReply | AppendEntriesReply | InstallSnapshotReply
+type Request = RequestVoteArgs | AppendEntriesArgs | InstallSnapshotArgs
+type Reply = RequestVoteReply | AppendEntriesReply | InstallSnapshotReply
 
 
 # --- The state -------------------------------------------------------------------------------------------------------
@@ -190,7 +190,7 @@ class Compact:
     snapshot: bytes
 
 
-Event: TypeAlias = Request | ElectionTimeout | HeartbeatDue | Answered | Saved | Start | ServiceReady | Compact
+type Event = Request | ElectionTimeout | HeartbeatDue | Answered | Saved | Start | ServiceReady | Compact
 
 
 # --- Effects: what the shell has to do -------------------------------------------------------------------------------
@@ -231,8 +231,8 @@ class Answer:
     once_saved: bool = False
 
 
-Effect: TypeAlias = NewsForDisk | NewsForService | RestartElectionTimer | Send | Answer
-Outcome: TypeAlias = tuple[State, tuple[Effect, ...]]
+type Effect = NewsForDisk | NewsForService | RestartElectionTimer | Send | Answer
+type Outcome = tuple[State, tuple[Effect, ...]]
 
 
 # --- The protocol ----------------------------------------------------------------------------------------------------

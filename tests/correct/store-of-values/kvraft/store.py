@@ -8,14 +8,14 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from dataclasses import dataclass
-from typing import Protocol, TypeAlias
+from typing import Protocol
 
 from kvraft.rpc import Err, GetReply, PutReply
 from labrpc import decode, encode, message
 
 __all__ = ["EMPTY", "Command", "Get", "Put", "Store", "StoreMachine"]
 
-Store: TypeAlias = Mapping[str, tuple[str, int]]
+type Store = Mapping[str, tuple[str, int]]
 """The value and version of each key that was ever put. `Mapping`, as it offers no way to change it."""
 
 EMPTY: Store = {}

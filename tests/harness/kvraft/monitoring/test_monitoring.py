@@ -502,7 +502,7 @@ def with_metrics(unused_port) -> Iterator[Options]:
                 for port in options.metrics_ports[1:]:  # without SO_REUSEADDR, so that other tests' ports are refused
                     probes.enter_context(socket.socket()).bind(("127.0.0.1", port))
             reserved = reserved_for_metrics(options.metrics_ports)
-        except (OSError, OverflowError, UsageError):
+        except OSError, OverflowError, UsageError:
             continue
         with reserved:
             yield options

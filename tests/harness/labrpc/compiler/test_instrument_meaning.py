@@ -5,7 +5,6 @@ from __future__ import annotations
 import ast
 import builtins
 import contextlib
-import sys
 import textwrap
 from pathlib import Path
 from types import CodeType
@@ -18,7 +17,6 @@ from labrpc.compiler.instrument import instrument
 from labrpc.machine.deterministic_builtins import OrderedFrozenSet, OrderedSet, set_operators
 from labrpc.virtual.host import Host
 from labrpc.wire.frames import Diagnosis, HostSettings
-from tests.harness.skips import NotApplicable
 
 FILE = "/server/raft.py"
 
@@ -595,7 +593,6 @@ def comparable(value: Any) -> Any:
     return value
 
 
-@pytest.mark.skipif(sys.version_info < (3, 12), reason=NotApplicable("syntax of Python 3.12"))
 def test_generic_syntax_stays_unchanged() -> None:
     source = """
         type Pair[T] = tuple[T, T] | None
@@ -608,7 +605,6 @@ def test_generic_syntax_stays_unchanged() -> None:
     assert result == (2, 5, "tuple[T, T] | None", "int | str")
 
 
-@pytest.mark.skipif(sys.version_info < (3, 14), reason=NotApplicable("syntax of Python 3.14"))
 def test_syntax_of_python_3_14_stays_unchanged() -> None:
     source = """
         class Log:
@@ -624,6 +620,17 @@ def test_syntax_of_python_3_14_stays_unchanged() -> None:
     assert result == ([3], (None, 2), True)
 
 
+def test_comprehensions_can_unpack() -> None:
+    source = """
+        def merged(parts):
+            both = {**part for part in parts}
+            return both, [*part for part in parts], sum(*part.values() for part in parts)
+        result = merged([{"a": 1}, {"b": 2}])
+    """
+    result = result_of(instrumented(source), {"__name__": "builtins", "__builtins__": SERVER_BUILTINS})
+    assert result == ({"a": 1, "b": 2}, ["a", "b"], 3)
+
+
 # ------------------------------------------------------------------ the order of sets
 
 
@@ -632,6 +639,7 @@ def test_syntax_of_python_3_14_stays_unchanged() -> None:
     [
         "{*names}",
         "{name for name in names}",
+        "{*part for part in (names[:4], names[4:])}",
         "set(names)",
         "frozenset(names)",
         "set(names) | {names[0]}",

@@ -7,7 +7,6 @@ from __future__ import annotations
 
 import functools
 import re
-import sys
 import tempfile
 import time
 from collections.abc import Iterator
@@ -138,9 +137,7 @@ SENTENCES = {
     "executes a file": ("real('posix').execv('/bin/sh', ['sh'])", "server 0: its process tried to start a process"),
     "starts a real thread": (
         "real('_thread').start_new_thread(print, ())",
-        "tried to start a thread of the operating system"
-        if sys.version_info >= (3, 12)  # an earlier Python has no audit event for it, so only the kernel refuses
-        else "RuntimeError: can't start new thread",
+        "tried to start a thread of the operating system",
     ),
     "opens a socket": ("real('socket').socket()", "server 0: its process tried to open a socket"),
     "looks up a name": ("real('socket').getaddrinfo(b'localhost', 80)", "its process tried to open a socket"),

@@ -220,7 +220,9 @@ def test_the_fork_server_sees_what_it_needs_and_no_more():
     environment = bubblewrap.environment()
     done = subprocess.run(bubblewrap.command(code), env=environment, capture_output=True, text=True, check=False)
     assert done.returncode == 0, done.stderr
-    for hidden in ("home", "mnt", "opt", "run", "srv", "sys", "var", "tester", "kvraft", "PYTHONPATH", "USER"):
+    pythons_folder = Path(sys.base_prefix).resolve().parts[1]
+    private = {"home", "mnt", "opt", "run", "srv", "sys", "var", "tester", "kvraft", "PYTHONPATH", "USER"}
+    for hidden in private - {pythons_folder}:
         assert f"'{hidden}'" not in done.stdout
     assert "'labrpc'" in done.stdout
 

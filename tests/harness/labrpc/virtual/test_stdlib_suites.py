@@ -14,7 +14,6 @@ import doctest
 import gc
 import importlib
 import os
-import sys
 import unittest
 from collections.abc import Callable, Iterator
 from types import ModuleType
@@ -28,7 +27,6 @@ from labrpc.machine.virtual_stdlib.local import local
 from labrpc.virtual.host import Host
 from labrpc.virtual.loader import VirtualLoader
 from labrpc.wire.frames import HostSettings
-from tests.harness.skips import NotApplicable
 
 MODULES = ("test.lock_tests", "test.test_queue", "test.test_sched", "test.test_threading_local")
 for _module in MODULES:
@@ -58,12 +56,9 @@ NOT_APPLICABLE = {
     ("CSimpleQueueTest", "test_reentrancy"): _REENTRANT,
     ("ThreadLocalTest", "test_cycle_collection"): "a value that holds its own local lives as long as its thread does",
     ("PyThreadingLocalTest", "*"): _SAME_CLASS,
+    ("ConditionAsRLockTests", "test_constructor_noargs"): "a Condition takes a lock, in CPython too",
+    ("CSimpleQueueTest", "test_simplequeue_sizeof"): "it is about the memory that CPython's own takes",
 }
-if sys.version_info >= (3, 15):
-    NOT_APPLICABLE |= {
-        ("ConditionAsRLockTests", "test_constructor_noargs"): "a Condition takes a lock, in CPython too",
-        ("CSimpleQueueTest", "test_simplequeue_sizeof"): "it is about the memory that CPython's own takes",
-    }
 """(class, case) -> why it says nothing about a host. "*" stands for every case of the class."""
 
 LONG_CASES = {
@@ -132,7 +127,6 @@ def test_cpython_case_passes_on_a_host_under_preemption(name: str, case: str) ->
         assert result.testsRun == 1
 
 
-@pytest.mark.skipif(sys.version_info < (3, 11, 7), reason=NotApplicable("earlier ones have fewer cases"))
 def test_every_exception_from_the_suites_still_exists() -> None:
     known = {*all_cases(), *((name, "*") for name in SUITES)}
     assert set(NOT_APPLICABLE) <= known

@@ -6,7 +6,7 @@ import collections
 import dataclasses
 import enum
 import struct
-from typing import Any, ClassVar, Generic, TypeVar
+from typing import Any, ClassVar
 
 import msgspec
 from hypothesis import strategies as st
@@ -72,12 +72,9 @@ class WireEmpty:
     pass
 
 
-T = TypeVar("T")
-
-
 @message
 @dataclasses.dataclass
-class WireBox(Generic[T]):
+class WireBox[T]:
     content: T
 
 

@@ -84,6 +84,7 @@ def test_what_cannot_travel_is_named_with_its_fix(value: object) -> None:
         MyList([1]),
         MyDict(a=1),
         collections.OrderedDict(a=1),
+        frozendict(a=1),
         collections.deque([1], 2),
         collections.defaultdict(list, a=[1]),
         1j,
@@ -339,3 +340,7 @@ def test_only_bytes_are_decoded(data: Any) -> None:
 def test_any_bytes_like_object_is_decoded() -> None:
     data = encode([1])
     assert decode(bytearray(data)) == decode(memoryview(data)) == [1]
+
+
+def test_a_frozendict_can_be_decoded_by_a_process_that_has_never_encoded_one() -> None:
+    assert Registry().decoder.decode(encode(frozendict(a=1))) == frozendict(a=1)

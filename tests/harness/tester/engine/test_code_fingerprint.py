@@ -12,17 +12,13 @@ from pathlib import Path
 
 import pytest
 
-from tester.course.settings.grading_options import ENTRIES, suite_digest
+from tester.course.settings.grading_options import ENTRIES
 from tester.engine import code_fingerprint as fingerprint
 from tester.engine.canonical_code import canonical
 from tester.engine.deciding_code import LEFT_OUT, Source, deciding_code, is_left_out, modules_named, own_sources
 from tests.harness.conftest import ROOT
 from tests.harness.solutions import plant_mutant
 from tests.tools.matrix.planned_runs import worker_imports
-
-OTHER_PYTHONS = [path for path in sorted(ROOT.glob(".venv*/bin/python")) if path.parents[1] != Path(sys.prefix)]
-# CI installs the other versions after the quick tests, so the tests that need them are marked slow.
-needs_other_pythons = pytest.mark.skipif(not OTHER_PYTHONS, reason="no other Python is set up; run make test-slow")
 
 SAMPLE = r'''
 """A docstring."""
@@ -64,22 +60,6 @@ def output_of(python: Path | str, program: str, *arguments: str) -> str:
 
 def test_the_form_of_a_sample_is_fixed():
     assert hashlib.sha256(form(SAMPLE).encode()).hexdigest()[:16] == "b799afc335cc0d50"
-
-
-@pytest.mark.slow
-@needs_other_pythons
-@pytest.mark.parametrize("python", OTHER_PYTHONS, ids=lambda path: path.parents[1].name)
-def test_other_pythons_give_the_sample_the_same_form(python):
-    program = "import ast, sys, tester.engine.canonical_code as c; print(c.canonical(ast.parse(sys.argv[1])))"
-    assert output_of(python, program, SAMPLE) == form(SAMPLE)
-
-
-@pytest.mark.slow
-@needs_other_pythons
-@pytest.mark.parametrize("python", OTHER_PYTHONS, ids=lambda path: path.parents[1].name)
-def test_other_pythons_give_a_grading_the_same_fingerprint(python):
-    program = "import sys, tester.engine.code_fingerprint as f; print(f.with_tests(*sys.argv[1:]))"
-    assert output_of(python, program, *ENTRIES) == suite_digest()
 
 
 @pytest.mark.parametrize("default", [None, 0, []], ids=repr)

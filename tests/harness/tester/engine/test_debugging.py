@@ -208,8 +208,7 @@ def test_in_a_test_one_steps_over_the_lab(session):
     code, text = session.run("test_own.py", "--seed=2", typed="s\ns\ns\ns\nw\nq\n")
     assert code == pytest.ExitCode.INTERRUPTED
     lines = re.findall(r"^(?:\(Pdb\) )?> \S+/(\w+\.py)\((\d+)\)(\w+)", text, re.MULTILINE)
-    stops_at_the_call = sys.version_info >= (3, 13)  # earlier, pdb stops at the line after `breakpoint()`
-    assert [int(line) for _, line, _ in lines] == ([4, 5, 6, 7, 9, 9] if stops_at_the_call else [5, 6, 7, 9, 10, 10])
+    assert [int(line) for _, line, _ in lines] == [4, 5, 6, 7, 9, 9]
     assert {file for file, _, _ in lines} == {"test_own.py"}
     assert session.kept == []
 

@@ -18,7 +18,6 @@ from tester.clusters.own_cluster import OwnCluster, Script
 from tester.clusters.run import Options, Run
 from tests.harness.conftest import ROOT
 from tests.harness.raftlab.test_lowest_versions import run, uv
-from tests.harness.skips import NotApplicable
 
 pytestmark = pytest.mark.slow
 
@@ -64,10 +63,6 @@ def test_repeated_fields_and_maps_behave_like_the_native_ones(shop_project):
 @pytest.mark.weekly
 @pytest.mark.parametrize("version", [OLDEST_TESTED, NEWEST_TESTED], ids=["oldest", "newest"])
 def test_it_does_so_with_other_versions_of_grpcio(version, unused_port, tmp_path):
-    if version == OLDEST_TESTED and (sys.version_info >= (3, 12) or sys.platform != "linux"):
-        pytest.skip(
-            NotApplicable(f"grpcio {version} is tested only with Python 3.11 on Linux, for which it has a wheel")
-        )
     python = tmp_path / "bin" / "python"
     uv("venv", "--python", sys.executable, tmp_path)
     uv("pip", "install", "--python", python, "--only-binary", ":all:", "-r", "pyproject.toml", f"grpcio=={version}")

@@ -213,7 +213,7 @@ def test_a_handler_that_returns_none_instead_of_a_stream_is_named(shop):
 
 @pytest.mark.slow
 def test_an_aio_call_outlives_its_channel(shop):
-    """This is not among the compared cases, because native grpcio 1.49.1 hangs in it."""
+    """This is not among the compared cases, because some versions of native grpcio hang in it."""
     assert shop()[1].buy_on_a_dropped_channel() == 103
 
 

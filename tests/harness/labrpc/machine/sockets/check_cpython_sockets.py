@@ -11,9 +11,7 @@ from tester.clusters.own_cluster import OwnCluster
 from tester.clusters.run import Options, Run
 
 HERE = Path(__file__).parent
-pytestmark = pytest.mark.skipif(
-    sys.platform != "linux" or sys.version_info >= (3, 12), reason="the lists are for 3.11 on Linux"
-)
+pytestmark = pytest.mark.skipif(sys.platform != "linux", reason="the lists are for Linux")
 
 SUITES = [
     ("test_socket", "GeneralModuleTests|TestExceptions|InheritanceTest|NonblockConstantTest|CreateServer.*"),

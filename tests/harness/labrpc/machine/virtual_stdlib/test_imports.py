@@ -10,7 +10,6 @@ import pytest
 
 from labrpc.machine import allowed_modules
 from tests.harness.labrpc.machine.virtual_stdlib.conftest import Run
-from tests.harness.skips import NotApplicable
 
 
 @pytest.mark.parametrize(
@@ -25,7 +24,6 @@ from tests.harness.skips import NotApplicable
         pytest.param(
             "import concurrent.futures; concurrent.futures.InterpreterPoolExecutor()",
             "ThreadPoolExecutor",
-            marks=pytest.mark.skipif(sys.version_info < (3, 14), reason=NotApplicable("it came with Python 3.14")),
         ),
         *((f"import {name}", advice) for name, advice in sorted(allowed_modules.REFUSED.items()) if name != "urllib"),
         ("import urllib.request", "end.call"),
@@ -164,7 +162,6 @@ def test_type_hints_of_a_class_are_resolved_in_its_own_module(run: Run) -> None:
     assert run(source, files).lines == [expected]
 
 
-@pytest.mark.skipif(sys.version_info < (3, 15), reason=NotApplicable("lazy imports came with Python 3.15"))
 def test_lazy_imports_get_the_servers_own_modules(run: Run) -> None:
     importlib.import_module("concurrent.futures.thread")  # this process has the real one, too
     source = """

@@ -3,12 +3,8 @@
 from __future__ import annotations
 
 import random as real_random
-import sys
-
-import pytest
 
 from tests.harness.labrpc.machine.virtual_stdlib.conftest import Run
-from tests.harness.skips import NotApplicable
 
 DRAWS = """
     import os, random, secrets, statistics, uuid
@@ -52,7 +48,6 @@ def test_uuids_are_well_formed(run: Run) -> None:
     assert outcome.lines == ["4 1 True True", "True"]
 
 
-@pytest.mark.skipif(sys.version_info < (3, 14), reason=NotApplicable("they came with Python 3.14"))
 def test_time_based_uuids_sort_by_time(run: Run) -> None:
     source = """
         import time, uuid

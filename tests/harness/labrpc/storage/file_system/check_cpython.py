@@ -24,9 +24,7 @@ from labrpc.wire.frames import HostSettings
 from tests.harness.labrpc.virtual.test_stdlib_suites import run_on_host
 
 pytestmark = [
-    pytest.mark.skipif(
-        sys.platform != "linux" or sys.version_info >= (3, 12), reason="the lists are for 3.11 on Linux"
-    ),
+    pytest.mark.skipif(sys.platform != "linux", reason="the lists are for Linux"),
     pytest.mark.filterwarnings("ignore"),
 ]
 

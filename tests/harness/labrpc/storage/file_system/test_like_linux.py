@@ -30,7 +30,7 @@ CASES = {
             def use():
                 with open("f", mode) as file:
                     t(lambda: (file.name, type(file).__name__, file.tell()), file.readline)
-                    t(lambda: file.mode.replace("wb+", "rb+"))  # Python 3.15 tells them apart
+                    t(lambda: file.mode)
                     t(lambda: file.write(b"!" if "b" in mode else "é"), lambda: file.seek(1), file.read, file.truncate)
                 t(file.read, file.fileno)
             t(use, pathlib.Path("f").read_bytes)

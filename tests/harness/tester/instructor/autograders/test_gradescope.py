@@ -207,13 +207,14 @@ esac
 @pytest.mark.parametrize(
     ("minor", "rules", "python"),
     [
-        (12, "", "tools/python3"),
+        (15, "", "tools/python3"),
+        (12, "", "source/python/bin/python3"),
         (10, "", "source/python/bin/python3"),
         (8, "", None),
-        (12, 'python = "3.12"\n', "tools/python3"),
-        (12, 'python = "3.11"\n', "source/python/bin/python3"),
+        (15, 'python = "3.15"\n', "tools/python3"),
+        (16, 'python = "3.15"\n', "source/python/bin/python3"),
     ],
-    ids=["24.04", "22.04", "20.04", "the course's version", "newer than the course's"],
+    ids=["new enough", "24.04", "22.04", "20.04", "the course's version", "newer than the course's"],
 )
 def test_the_image_gets_a_suitable_python(tmp_path: Path, minor: int, rules: str, python: str | None) -> None:
     source, tools, log = tmp_path / "source", tmp_path / "tools", tmp_path / "log"
@@ -268,7 +269,7 @@ def test_the_installer_of_python_fails_only_if_the_installation_does(tmp_path: P
     [installer] = re.findall(r"<<'PYTHON'\n(.*?)\nPYTHON\n", setup, re.DOTALL)
     (tmp_path / "rattler.py").write_text(RATTLER)
 
-    done = subprocess.run([sys.executable, "-c", installer, folder, "3.13"], cwd=tmp_path, capture_output=True)
+    done = subprocess.run([sys.executable, "-c", installer, folder, "3.15"], cwd=tmp_path, capture_output=True)
 
     assert done.returncode == code
 

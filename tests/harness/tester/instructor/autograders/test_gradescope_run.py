@@ -112,5 +112,4 @@ def test_deep_folders_do_not_make_the_autograder_fail(results_after, tmp_path):
 
     results = results_after(STOPPED, [[PASSED], []])
 
-    subprocess.run(["rm", "-r", tmp_path / "submission"], check=True)  # too deep for `shutil.rmtree` on Python 3.11
     assert results["score"] == 10

@@ -11,7 +11,6 @@ from collections import defaultdict
 from collections.abc import Callable, Iterable, Sequence
 from decimal import Decimal
 from pathlib import Path
-from typing import TypeVar
 
 from labrpc.errors import UsageError
 from tester.course.grading.grades_database import Store
@@ -23,7 +22,6 @@ from tests.harness.tester.instructor.roster.quick_commands import FULL, File, Qu
 
 TEAMS = ("team-red", "team-blue", "team-green")
 _CHANGE = re.compile(r"(.+), (\w+): now (\S+) points instead of (\S+) \(.+\); .*")
-_Result = TypeVar("_Result")
 
 
 class Mismatch(Exception):
@@ -303,7 +301,7 @@ class CheckedTerm:
 
     # -------------------------------------------------------------- commands that may be refused
 
-    def _run(self, people: Iterable[Person], command: Callable[[str], _Result]) -> _Result:
+    def _run[Result](self, people: Iterable[Person], command: Callable[[str], Result]) -> Result:
         """Runs `command`, which takes the list of --names. If it is rightly refused, settles the question first."""
         names = self._doubtful(people)
         for each in people:

@@ -230,7 +230,7 @@ class Program(Listener, logging.Handler):
         try:
             if self._transport.has_started and await members.change(remove, add):
                 return "OK", list(members.as_message().addresses)
-        except (UsageError, ValueError):
+        except UsageError, ValueError:
             return "INVALID", []
         return "WRONG_LEADER", []
 

@@ -347,16 +347,16 @@ def test_the_results_in_gradescopes_list_are_not_held_in_memory():
     assert most < 2_000_000
 
 
-def test_gradescopes_list_may_not_be_nested_without_end():
-    with pytest.raises(folders_and_archives.Refused, match="more than 100 levels"):
-        submitters_in(io.BytesIO(b"submission_1: {':results': " + b"[" * 100_000))
+@pytest.mark.parametrize(("depth", "cause"), [(101, "more than 100 levels"), (100_000, "nest")])
+def test_gradescopes_list_may_not_be_nested_without_end(depth, cause):
+    with pytest.raises(folders_and_archives.Refused, match=cause):
+        submitters_in(io.BytesIO(b"submission_1: {':results': " + b"[" * depth + b"]" * depth + b"}"))
 
 
 @pytest.fixture
-def nest(tmp_path):
-    """Returns a function that creates 1,200 nested folders. `shutil.rmtree` could not remove them on Python 3.11."""
-    yield lambda folder: subprocess.run(["mkdir", "-p", f"{folder}/{'a/' * 1200}"], check=True)
-    subprocess.run(["rm", "-r", *tmp_path.iterdir()], check=True)
+def nest():
+    """Returns a function that creates 1,200 nested folders."""
+    return lambda folder: subprocess.run(["mkdir", "-p", f"{folder}/{'a/' * 1200}"], check=True)
 
 
 def reasons_in(download: Path) -> list[str]:
