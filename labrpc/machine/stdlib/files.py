@@ -36,7 +36,7 @@ from labrpc.storage.file_system.folder import Folder
 from labrpc.storage.file_system.open_files import FileDescription
 
 _BUFFER_SIZE = 8192
-"""A fixed size, because Python's default differs between versions."""
+"""A fixed size, so that a stored run replays even though Python's default differs between versions."""
 _FLAGS = {"r": 0, "w": O_CREAT | O_TRUNC, "a": O_CREAT | O_APPEND, "x": O_CREAT | O_EXCL}
 
 

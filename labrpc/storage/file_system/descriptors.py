@@ -152,6 +152,9 @@ class Descriptors:
             raise failure(errno.EBADF)
         return self._unlocked(description.read, length)
 
+    def readinto(self, fd: int, buffer: Any, /) -> int:
+        return self.readv(fd, [buffer])
+
     def readv(self, fd: int, buffers: Iterable[Any], /) -> int:
         views = [memoryview(buffer).cast("B") for buffer in buffers]
         data = rest = self.read(fd, sum(map(len, views)))

@@ -34,6 +34,7 @@ SYSTEM_CALLS = (
     "posix_fallocate", "pread", "pwrite", "pwritev", "read", "readlink", "remove", "rename", "replace", "rmdir",
     "scandir", "set_blocking", "set_inheritable", "stat", "statvfs", "symlink", "sync", "truncate", "umask", "unlink",
     "utime", "write", "writev", "closerange", "dup2", "readv", "chown", "device_encoding", "fchdir", "fchown",
+    "readinto",
     "fstatvfs", "get_terminal_size",
 )  # fmt: skip
 """The methods of `Folder` that replace the `os` functions of the same names."""

@@ -4,13 +4,16 @@ import _thread
 import importlib
 import re
 import socket
+import sys
 import threading
 import unittest
+from types import SimpleNamespace
 
 
 class Cases:
     def run(self, module, classes, left_out):
         """Returns how many cases have passed, have skipped themselves and were left out, and the failures."""
+        sys._jit = SimpleNamespace(is_enabled=bool, is_available=bool)
         support = importlib.import_module("test.support")
         support.use_resources, support.reap_children = [], lambda: None
         helper = importlib.import_module("test.support.socket_helper")

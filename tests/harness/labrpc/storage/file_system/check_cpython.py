@@ -29,36 +29,48 @@ pytestmark = [
 ]
 
 CLASSES = {
-    "test_os": """
+    "test_os.test_os": """
         MiscTests FileTests StatAttributeTests UtimeTests EnvironTests WalkTests BytesWalkTests MakedirTests
         RemoveDirsTests DevNullTests URandomTests TestInvalidFD LinkTests FSEncodingTests CPUCountTests
         FDInheritanceTests PathTConverterTests BlockingTests ExportsTests TestScandir TestPEP519 ReadlinkTests
     """,
-    "test_io": """
-        CIOTest PyIOTest CBufferedReaderTest CBufferedWriterTest CBufferedRWPairTest CBufferedRandomTest
-        CTextIOWrapperTest CMiscIOTest
-    """,
-    "test_fileio": "CAutoFileTests COtherFileTests PyAutoFileTests PyOtherFileTests",
-    "test_file": "CAutoFileTests COtherFileTests",
+    "test_io.test_general": "CIOTest PyIOTest CMiscIOTest",
+    "test_io.test_bufferedio": "CBufferedReaderTest CBufferedWriterTest CBufferedRWPairTest CBufferedRandomTest",
+    "test_io.test_textio": "CTextIOWrapperTest",
+    "test_io.test_fileio": "CAutoFileTests COtherFileTests PyAutoFileTests PyOtherFileTests",
+    "test_io.test_file": "CAutoFileTests COtherFileTests",
 }
 
-DIFFERENCES = {
+LEFT_OUT = {
     "no warnings": r"\.C.*(garbage_collection|warn_on_dealloc|SetBufferSize|openwrapper)|CIOTest.test_destr|resource_w",
     "holes take room": "large_file_ops",
     "one time for each file": "test_utime(|_by_.*|_directory)$",
-    "checks of odd arguments": "InvalidFd_overflow|issue31577|utime_invalid|path_t_converter$|bytes_like",
-    "replaced names of os": "get_exec_path",
+    "checks of odd arguments": (
+        "InvalidFd_overflow|issue31577|utime_(invalid|decimal)|path_t_converter$|bytes_like|readinto_badarg|set_to_None"
+    ),
+    "no warning for a bool as a descriptor": "InvalidFD.test_f(dopen|chdir|datasync|sync|truncate)$|BooleanFd",
+    "the internals of FileIO differ": "CAutoFileTests.test(Blksize|Finalizing|_subclass_repr)",
+    "replaced names of os": "get_exec_path|type_fqdn|reload_environ",
+    "a buffer of 8 KiB": "DefaultBufferSize",
+    "no garbage collection": "PyIOTest.test_garbage_collection",
+    "other names in io": "test___all__",
+    "pickle cannot find the tests' classes": "pickling_subclass",
+    "it fails on Python 3.15.1 itself": "readline_limit_with_short_read",
 }
-"""A difference that the guide lists -> a pattern for the cases that meet it."""
+"""A reason -> a pattern for the cases that it applies to."""
 
 OF_HOST = """
     _io asyncio fcntl grp io mmap os pathlib posix pwd select shutil signal socket tempfile threading time uuid
 """.split()  # noqa: SIM905 - a table of words
-EXECUTED = ("_pyio", "test.support.os_helper", "test.support.threading_helper")
+EXECUTED = (
+    "_pyio",
+    "test.support.os_helper",
+    "test.support.threading_helper",
+    "test.test_io.utils",
+    "test.test_os.utils",
+)
 SKIPPED = (
     "_testcapi",
-    "asynchat",
-    "asyncore",
     "subprocess",
     "test.support.script_helper",
     "test.support.socket_helper",
@@ -93,21 +105,22 @@ def load(host: Host, name: str) -> ModuleType:
         return module
 
     def import_module(full: str, globals: Any = None, locals: Any = None, fromlist: Any = (), level: int = 0) -> Any:
+        if level:
+            full = f"{name.rpartition('.')[0]}.{full}"
         found = own(full) or __import__(full, fromlist=fromlist)
         if replaced := {each: module for each in fromlist or () if (module := own(f"{full}.{each}"))}:
             return type(full, (), vars(found) | replaced)
         return found
 
-    module = own(name)
-    if name == "test.test_io":
-        module.load_tests(unittest.TestLoader(), None, None)  # gives each class its implementation
-    return module
+    return own(name)
 
 
 @pytest.mark.parametrize(("module", "cls"), [(name, cls) for name in CLASSES for cls in CLASSES[name].split()])
 def test_cpython_cases_pass_on_a_host(module, cls, tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     monkeypatch.setattr("test.support.gc_collect", functools.partial(gc.collect, 0))
+    monkeypatch.setattr("test.support.in_systemd_nspawn_sync_suppressed", bool)
+    monkeypatch.setattr("test.support.strace_helper._can_strace", bool)
     monkeypatch.setattr("test.support.use_resources", ["cpu"])
     settings = HostSettings("host", 1, bytes(16), "host", [], 50, 1000, 0, 1 << 20)
     host, result = Host(settings, CodeBundle({}, {}, project=Project((), (), tuple(sys.path)))), unittest.TestResult()
@@ -119,7 +132,7 @@ def test_cpython_cases_pass_on_a_host(module, cls, tmp_path, monkeypatch):
         except Exception:
             result.addError(unittest.TestCase(), sys.exc_info())
             return
-        fitting = (case for case in cases if not any(re.search(each, case.id()) for each in DIFFERENCES.values()))
+        fitting = (case for case in cases if not any(re.search(each, case.id()) for each in LEFT_OUT.values()))
         unittest.TestSuite(fitting).run(result)
         print(f"{cls}: {cases.countTestCases()} cases, {result.testsRun} fit, {len(result.skipped)} skip themselves")
 

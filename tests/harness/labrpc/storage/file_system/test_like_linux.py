@@ -46,6 +46,7 @@ CASES = {
         t(lambda: os.lseek(fd, -1, 0), lambda: os.open("f", os.O_CREAT | os.O_EXCL), lambda: os.fstat(fd).st_mode)
         t(lambda: os.link("f", "g"), lambda: os.stat("g").st_nlink, lambda: os.path.samefile("f", "g"))
         t(lambda: os.unlink("f"), lambda: os.unlink("g"), lambda: os.pwrite(fd, b"gone", 0), lambda: os.fsync(fd))
+        t(lambda: os.lseek(twin, 0, 0), lambda: (os.readinto(twin, part := bytearray(3)), part))
         t(lambda: os.pread(twin, 9, 0), lambda: os.fdopen(fd, "rb").close(), lambda: os.close(fd))
         here = os.open(".", os.O_RDONLY | os.O_DIRECTORY)
         t(lambda: os.fsync(here), lambda: os.read(here, 1), lambda: os.mkdir("d", dir_fd=here), os.listdir)
