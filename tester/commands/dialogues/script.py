@@ -85,7 +85,7 @@ def draw_script(seed: int) -> Script:
         tuple(steps),
         size=pick(3, 3, 4, 5, 5, 5),
         me=draw(3),
-        first_term=pick(1, 1, 1, 300),  # above 256, equal numbers are different objects
+        first_term=pick(1, 1, 1, 1100),  # above 1024, equal numbers are different objects
         snapshot_interval=pick(0, 1, 2, 3, 5),
         longest_save_ms=pick(0, 5),
         lost_after_ms=pick(50, 50, 1000),
