@@ -8,7 +8,7 @@ import os
 _DEFAULTS = {
     "GRPC_VERBOSITY": "NONE",
     # A thread that waits for events then polls for them itself, without gRPC's own threads. That adds 20 % throughput.
-    "GRPC_EXPERIMENTS": "-event_engine_client,-event_engine_listener,-event_engine_callback_cq",
+    "GRPC_EXPERIMENTS": "-event_engine_client,-event_engine_callback_cq",
 }
 
 
