@@ -22,7 +22,6 @@ from labrpc.base.context import HostEnded
 from labrpc.errors import UsageError
 from labrpc.sandbox import audit_hook
 
-_OPTIONS = "timeout", "detect_types", "isolation_level", "check_same_thread", "factory", "cached_statements", "uri"
 _SPECIAL = "__enter__", "__exit__", "__next__", "__len__", "__getitem__", "__setitem__"
 _POLL_INSTRUCTIONS = 1_000_000
 """A query calls back into Python after this many SQLite instructions, so that signal handlers can run."""
@@ -66,14 +65,10 @@ def _connections(host: Any, native: Any) -> dict[str, Any]:
     for cls in classes:
         cls.__module__, cls.__qualname__ = "sqlite3", cls.__name__
 
-    def connect(database: Any, *args: Any, **options: Any) -> Any:
-        return _named(args, options).get("factory", classes[0])(database, *args, **options)
+    def connect(database: Any, **options: Any) -> Any:
+        return options.get("factory", classes[0])(database, **options)
 
     return {"connect": connect, **{cls.__name__: cls for cls in classes}}
-
-
-def _named(args: tuple[Any, ...], options: dict[str, Any]) -> dict[str, Any]:
-    return dict(zip(_OPTIONS[: len(args)], args, strict=True), **options)
 
 
 def _in_memory(native: Any, reason: str) -> list[type]:
@@ -81,13 +76,13 @@ def _in_memory(native: Any, reason: str) -> list[type]:
         return action == native.SQLITE_ATTACH and name not in ("", ":memory:")
 
     class Connection(native.Connection):
-        def __init__(self, database: Any, *args: Any, **options: Any) -> None:
+        def __init__(self, database: Any, **options: Any) -> None:
             if database != ":memory:":
                 raise UsageError(
                     f"a server cannot open the database {str(database)!r}{reason}; {reason and 'or '}use ':memory:', "
                     "and save connection.serialize() on the server's disk"
                 )
-            super().__init__(database, *args, **options)
+            super().__init__(database, **options)
             self.set_authorizer(None)
 
         def set_authorizer(self, authorizer_callback: Any) -> None:
@@ -222,8 +217,7 @@ def _on_disk(host: Any, native: Any, vfs: Any) -> list[type]:
     class Connection(connection):
         _lab_guard: Any = unopened
 
-        def __init__(self, database: Any, *args: Any, **options: Any) -> None:
-            options = _named(args, options)
+        def __init__(self, database: Any, **options: Any) -> None:
             uri = f"{_uri(host, database, options.pop('uri', False))}vfs={vfs.name}"
             if database == ":memory:":  # stored runs count stall points, and have none at this lock
                 lock = getattr(new_lock, "_without_stalls", new_lock)()

@@ -60,7 +60,7 @@ USES = {
     """,
     "classes": """
         from sqlite3.dbapi2 import Connection
-        db = connect("a.db", 1, 0, None, True, type("Own", (Connection,), {}))
+        db = connect("a.db", timeout=1, isolation_level=None, factory=type("Own", (Connection,), {}))
         db.row_factory = sqlite3.Row
         db.executescript("create table t (a); insert into t values (zeroblob(3))")
         with db.blobopen("t", "a", 1) as blob:
