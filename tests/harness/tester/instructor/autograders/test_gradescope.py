@@ -419,13 +419,13 @@ def test_the_command_writes_a_zip_that_only_its_owner_reads(tmp_path: Path, inpu
     out = tmp_path / "autograder.zip"
     options = ["gradescope", "--course", str(course), "--hidden-seed-file", str(secret), "--out", str(out)]
 
-    done = CliRunner().invoke(app, [*options, "--parts", "2A, 2B", "--runs", "5", "--minutes", "20"])
+    done = CliRunner().invoke(app, [*options, "--parts", "2A, 2B", "--runs", "5", "--minutes", "30"])
 
     assert done.exit_code == 0, done.output
     with zipfile.ZipFile(out) as archive:
         settings = json.loads(archive.read("settings.json"))
     assert settings["options"] == ["--parts", "2A,2B", "--runs", "5"]
-    assert settings["minutes"] == 20
+    assert settings["minutes"] == 30
     assert stat.S_IMODE(out.stat().st_mode) == 0o600
 
 
