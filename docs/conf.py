@@ -69,8 +69,9 @@ nitpick_ignore_regex = [
     (r"py:class", r"labrpc\.[a-z_]+\..*|Coordinator|Recorder|StepMachines|True|False"),
     (
         r"py:class",
-        r"tester\.(clusters\.(clerks|examining|own)|report)\..*|MessageCut|Printed|Model|Operation",
+        r"tester\.(clusters\.(clerks|commit_cuts|examining|own)|report)\..*|MessageCut|Printed|Model|Operation",
     ),
+    (r"py:class", r"[A-Z]"),  # type parameters
     (r"py:class", r"txnkv\.(rpc\..*|clerk\.Result)"),
 ]
 
