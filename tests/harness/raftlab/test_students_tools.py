@@ -232,9 +232,10 @@ def test_pip_installs_the_updated_lab_without_asking_for_its_name(tmp_path, is_e
 def test_the_commands_that_tester_new_advises_work_without_its_environment(tmp_path, monkeypatch, by_uv):
     monkeypatch.chdir(tmp_path)
     (tmp_path / "bin").mkdir()
-    (tmp_path / "bin" / "uv").symlink_to(BIN / "uv")
-    folders = [str(tmp_path / "bin"), os.defpath] if by_uv else [os.defpath]
-    monkeypatch.setenv("PATH", os.pathsep.join(folders))
+    installed = {"uv": BIN / "uv"} if by_uv else {"python3": Path(sys.executable).resolve()}
+    for name, program in installed.items():
+        (tmp_path / "bin" / name).symlink_to(program)
+    monkeypatch.setenv("PATH", os.pathsep.join([str(tmp_path / "bin"), os.defpath]))
     monkeypatch.setenv("UV", "uv") if by_uv else monkeypatch.delenv("UV", raising=False)
     lines = CliRunner().invoke(app, ["new", "lab"]).output.splitlines()
     commands = [line.strip() for line in lines if line.startswith("  ")]
