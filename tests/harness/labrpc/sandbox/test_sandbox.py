@@ -226,6 +226,12 @@ def test_the_fork_server_sees_what_it_needs_and_no_more():
         assert f"'{hidden}'" not in done.stdout
     assert "'labrpc'" in done.stdout
 
+    if pythons_folder in private:
+        below = f"import glob; print(*glob.glob('/{pythons_folder}/*'), sep='\\n')"
+        seen = subprocess.run(bubblewrap.command(below), env=environment, capture_output=True, text=True, check=True)
+        places = [Path(sys.base_prefix), Path(sys.base_prefix).resolve()]
+        assert all(any(place.is_relative_to(path) for place in places) for path in seen.stdout.splitlines())
+
 
 @pytest.mark.slow
 @whole

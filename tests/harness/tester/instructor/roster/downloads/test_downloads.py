@@ -347,7 +347,7 @@ def test_the_results_in_gradescopes_list_are_not_held_in_memory():
     assert most < 2_000_000
 
 
-@pytest.mark.parametrize(("depth", "cause"), [(101, "more than 100 levels"), (100_000, "nest")])
+@pytest.mark.parametrize(("depth", "cause"), [(101, "more than 100 levels"), (100_000, "maximum nesting depth")])
 def test_gradescopes_list_may_not_be_nested_without_end(depth, cause):
     with pytest.raises(folders_and_archives.Refused, match=cause):
         submitters_in(io.BytesIO(b"submission_1: {':results': " + b"[" * depth + b"]" * depth + b"}"))
