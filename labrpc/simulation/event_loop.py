@@ -16,7 +16,7 @@ from typing import Any, NoReturn
 from greenlet import GreenletExit, getcurrent, greenlet
 
 from labrpc.base.code_rules import RUN_LIMIT
-from labrpc.base.unfinished import UNFINISHED
+from labrpc.base.suspended_greenlets import UNFINISHED
 from labrpc.errors import InvariantViolation, RunLimitExceeded, UsageError
 from labrpc.simulation.clock import Clock
 

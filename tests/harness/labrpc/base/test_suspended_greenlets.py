@@ -5,7 +5,7 @@ import weakref
 
 import pytest
 
-from labrpc.base.unfinished import UNFINISHED
+from labrpc.base.suspended_greenlets import UNFINISHED
 from tester.clusters.raft_cluster import RaftCluster
 from tester.clusters.run import Run
 
