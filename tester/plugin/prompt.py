@@ -45,6 +45,8 @@ class LabPdb(Prompt):
         """Whether the breakpoint is in the lab's own code. The lab's frames are then not hidden."""
         self._file = ""
         """The source file in which the prompt last stopped."""
+        self._is_open = False
+        """Whether the user is at the prompt."""
 
     def set_trace(self, frame: FrameType | None = None, **options: Any) -> None:
         frame = frame or sys._getframe(1)
@@ -54,7 +56,9 @@ class LabPdb(Prompt):
         super().set_trace(frame, **options)
 
     def trace_dispatch(self, frame: FrameType, event: str, arg: Any) -> Any:
-        return super().trace_dispatch(frame, event, arg) if context.here() is self._host else None
+        if self._is_open or context.here() is not self._host:
+            return None
+        return super().trace_dispatch(frame, event, arg)
 
     def stop_here(self, frame: FrameType) -> bool:
         return (self._is_in_lab or not self._is_passed_over(frame)) and super().stop_here(frame)
@@ -75,7 +79,13 @@ class LabPdb(Prompt):
             if frame is not None:
                 self._file = frame.f_code.co_filename
             suspend_capture(self)  # another server's prompt may have resumed it
-            super().interaction(frame, *rest)
+            self._is_open = True
+            try:
+                # Within a trace function Python instruments no code, but `cluster.sleep(1)` at the prompt suspends
+                # greenlets, whose code must be instrumented; see `labrpc.base.suspended_greenlets`.
+                sys.call_tracing(super().interaction, (frame, *rest))
+            finally:
+                self._is_open = False
 
     def get_stack(self, f: FrameType | None, t: TracebackType | None) -> tuple[list[tuple[FrameType, int]], int]:
         """Returns the stack without the lab's frames, starting after the last frame of pytest."""

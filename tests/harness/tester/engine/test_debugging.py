@@ -37,6 +37,15 @@ def wait_for_ever(cluster):
     assert cluster.now > 100
 """
 
+CRASHING = """
+def test_crashing(raft_cluster):
+    cluster = raft_cluster(servers=3)
+    {before}
+    breakpoint()
+    cluster.crash(0)
+    cluster.one_leader()
+"""
+
 
 @pytest.fixture(scope="module")
 def stopping(tmp_path_factory) -> Path:
@@ -211,6 +220,23 @@ def test_in_a_test_one_steps_over_the_lab(session):
     assert [int(line) for _, line, _ in lines] == [4, 5, 6, 7, 9, 9]
     assert {file for file, _, _ in lines} == {"test_own.py"}
     assert session.kept == []
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("before", "typed", "options"),
+    [
+        pytest.param("cluster.one('x', 3)", "", [], id="plain"),
+        pytest.param("cluster.one('x', 3)", "", ["--pdbcls=pdb:Pdb"], id="another-debugger"),
+        pytest.param("", "p cluster.one('x', 3)\n", [], id="threads-that-began-at-the-prompt"),
+    ],
+)
+def test_in_a_test_one_steps_over_the_crash_of_a_server(session, before, typed, options):
+    """The crash raises an exception in threads that have been waiting since before the debugger began to trace."""
+    (session.folder / "test_crashing.py").write_text(CRASHING.format(before=before))
+    code, text = session.run("test_crashing.py", "--seed=2", *options, typed=f"{typed}n\nn\nc\n")
+    assert code == pytest.ExitCode.OK
+    assert "-> cluster.one_leader()" in text
 
 
 @pytest.mark.slow
