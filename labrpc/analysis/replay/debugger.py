@@ -15,6 +15,7 @@ from __future__ import annotations
 
 import contextlib
 import sys
+import traceback
 from collections.abc import Callable, Iterator, Sequence
 from types import CodeType, FrameType
 from typing import Any, NamedTuple, cast
@@ -23,6 +24,7 @@ from labrpc.analysis.replay.pdb_prompt import Prompt
 from labrpc.base import context
 from labrpc.base.decision_ledger import Ledger
 from labrpc.base.host_names import host_title
+from labrpc.base.suspended_greenlets import instrument_running_code
 from labrpc.base.thread_names import thread_title
 from labrpc.compiler.bundle import CodeBundle
 from labrpc.errors import UsageError
@@ -181,8 +183,14 @@ class Debugger(Prompt):
 
     def trace_again(self, host: _DebuggedHost) -> None:
         """Turns tracing back on when a thread resumes. Tracing is switched off at the end of each step of the host."""
-        if host is self._host and self.tracing:
-            sys.settrace(self.trace_dispatch)
+        if host is not self._host or not self.tracing:
+            return
+        sys.settrace(self.trace_dispatch)
+        instrument_running_code()
+        # Python traces only the calls that begin from now on, but a thread's loop may have begun long ago.
+        for frame, _ in traceback.walk_stack(sys._getframe()):
+            if host.is_server_file(frame.f_code.co_filename):
+                frame.f_trace = self.trace_dispatch
 
     def check_breaks(self, host: _DebuggedHost, frame: FrameType) -> None:
         """Called at each preemption point: opens the prompt in `frame` if a break is due."""
@@ -197,11 +205,6 @@ class Debugger(Prompt):
         """Opens the prompt in `frame`. Does nothing if `host` is an earlier incarnation or the prompt is open."""
         if host is not self._host or host.stopped:
             return
-        caller: FrameType | None = frame
-        while caller is not None:
-            if host.is_server_file(caller.f_code.co_filename):
-                caller.f_trace = self.trace_dispatch
-            caller = caller.f_back
         self.interaction(frame, None)
 
     def ended(self, thread: GreenThread) -> None:

@@ -273,6 +273,14 @@ def test_the_prompt_is_in_the_code_under_test_at_that_instant(replay):
 
 
 @pytest.mark.slow
+def test_a_breakpoint_stops_a_loop_that_began_before_it_was_set(replay):
+    line = line_of("wait = self.election_deadline - time.monotonic()")
+    commands = f"b raft/raft.py:{line}\nc\nq\n"
+    _, text = replay("test_idle", "--seed", "7", "--break", "server=0,time=0.7", commands=commands, own_process=True)
+    assert f"raft.py({line})_election_timer()" in text.partition("Breakpoint 1")[2]
+
+
+@pytest.mark.slow
 def test_what_would_wait_at_the_prompt_is_refused(replay):
     line = line_of("granted = self._grant_vote_locked(args)")
     where = f"server=2,line=raft/raft.py:{line}"
