@@ -35,17 +35,23 @@ class CannotTravel(Exception):
         self.part, self.reason = part, reason
 
 
+def qualified_name(thing: Any) -> str:
+    """Returns the name that a class, a function or a sentinel has within its module."""
+    name: str = thing.__name__ if isinstance(thing, sentinel) else thing.__qualname__
+    return name
+
+
 def name_of(thing: Any) -> str:
-    """Returns the name under which a class or function is encoded: `module:qualified name`."""
+    """Returns the name under which a class, a function or a sentinel is encoded: `module:qualified name`."""
     if thing.__name__ in ("set", "frozenset") and isinstance(thing, type):  # a virtual host has its own
         return f"builtins:{thing.__name__}"
-    return f"{thing.__module__}:{thing.__qualname__}"
+    return f"{thing.__module__}:{qualified_name(thing)}"
 
 
 def taken_apart(value: Any, named: Callable[[Any], str]) -> list[Any]:
     """Splits `value` into [name, arguments, state, items, pairs], as `__reduce_ex__` does, without trailing Nones.
 
-    For a class or function, returns just [name].
+    For a class, a function or a sentinel, returns just [name].
 
     Args:
         named: works like `name_of`, but raises `LookupError` if no reader could find the object by its name.
@@ -55,7 +61,7 @@ def taken_apart(value: Any, named: Callable[[Any], str]) -> list[Any]:
     """
     kind = type(value)
     try:
-        if isinstance(value, type | FunctionType | BuiltinFunctionType):
+        if isinstance(value, type | FunctionType | BuiltinFunctionType | sentinel):
             return [named(value)]
         if name_of(kind).partition(":")[0].partition(".")[0] in _HOST_BOUND_MODULES:
             raise CannotTravel(value, f"a {kind.__name__} belongs to its host; send plain data")

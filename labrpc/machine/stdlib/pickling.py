@@ -12,13 +12,14 @@ from typing import Any
 
 from labrpc.base import python_internals
 from labrpc.machine.host_interface import CodeHost, current_host
+from labrpc.wire.objects import qualified_name
 
 _PROTOCOL = 4
 """The default protocol on hosts. It is fixed so that runs are the same on every version of Python."""
 
 
 def _own(module: str, name: str) -> Any:
-    """Finds a class or function in the host's modules. A pickle stores such an object as a call of `_own`."""
+    """Finds a class, a function or a sentinel in the host's modules. A pickle stores it as a call of `_own`."""
     return current_host().loader.find(module, name)
 
 
@@ -43,13 +44,14 @@ class Pickler(pickle.Pickler):
         super().dump(obj)  # from this frame, pickle's imports use the real `__import__`, not the host's
 
     def reducer_override(self, obj: Any) -> Any:
-        if not isinstance(obj, type | FunctionType) or not current_host().loader.has_own(obj.__module__):
+        if not isinstance(obj, type | FunctionType | sentinel) or not current_host().loader.has_own(obj.__module__):
             return NotImplemented
+        name = qualified_name(obj)
         try:
-            _own(obj.__module__, obj.__qualname__)
+            _own(obj.__module__, name)
         except AttributeError:
-            raise pickle.PicklingError(f"cannot pickle {obj.__qualname__}: define it at the top of a module") from None
-        return _own, (obj.__module__, obj.__qualname__)
+            raise pickle.PicklingError(f"cannot pickle {name}: define it at the top of a module") from None
+        return _own, (obj.__module__, name)
 
 
 class Unpickler(pickle.Unpickler):

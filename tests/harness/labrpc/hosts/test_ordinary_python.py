@@ -9,6 +9,7 @@ import collections, logging, os, pathlib, pickle, signal, socket, typing_extensi
 from labrpc import decode, encode
 
 DEBUG = False
+NOBODY, MISNAMED = sentinel("NOBODY"), sentinel("OTHER")
 
 def dprint(text):
     if DEBUG:
@@ -39,6 +40,15 @@ class Server:
         copies = pickle.loads(pickle.dumps(self.log)) + decode(encode(self.log))
         return [(type(each) is Entry, each.seen == self.log[0].seen, each.seen.maxlen) for each in copies]
 
+    def sentinels(self):
+        return pickle.loads(pickle.dumps(NOBODY)) is NOBODY, decode(encode([NOBODY]))[0] is NOBODY
+
+    def refusal(self):
+        try:
+            encode(MISNAMED)
+        except Exception as error:
+            return str(error)
+
     def write(self):
         before = os.path.exists("logs/debug.log")
         logging.basicConfig(filename="logs/debug.log", format="%(message)s")
@@ -59,6 +69,12 @@ class Server:
 
 def test_objects_are_copied_into_the_hosts_own_classes(lab, world):
     assert lab(SERVER, world=world).server(0).call("copies") == [(True, True, 2)] * 2
+
+
+def test_a_sentinel_is_copied_as_the_hosts_own_one(lab, world):
+    server = lab(SERVER, world=world).server(0)
+    assert server.call("sentinels") == (True, True)
+    assert "nobody could find OTHER by its name" in server.call("refusal")
 
 
 def test_files_are_private_and_gone_after_a_crash_but_the_run_keeps_a_copy(lab, world):
