@@ -18,6 +18,7 @@ from labrpc.base.context import HostEnded
 from labrpc.machine.green_thread import GreenThread
 from labrpc.machine.kernel import Kernel, current_host
 from labrpc.machine.thread_makers import blame_makers, calling_lines
+from labrpc.machine.virtual_stdlib.iterators import concurrent_tee, serialize_iterator, synchronized_iterator
 from labrpc.machine.virtual_stdlib.local import local
 from labrpc.machine.virtual_stdlib.locks import Condition, Lock, RLock
 from labrpc.machine.virtual_stdlib.semaphores_and_events import Barrier, BoundedSemaphore, Event, Semaphore
@@ -38,6 +39,7 @@ __all__ = [
     "ThreadError",
     "Timer",
     "active_count",
+    "concurrent_tee",
     "current_thread",
     "enumerate",
     "excepthook",
@@ -47,11 +49,13 @@ __all__ = [
     "gettrace",
     "local",
     "main_thread",
+    "serialize_iterator",
     "setprofile",
     "setprofile_all_threads",
     "settrace",
     "settrace_all_threads",
     "stack_size",
+    "synchronized_iterator",
 ]
 
 ThreadError = RuntimeError

@@ -56,6 +56,13 @@ def test_every_allowed_module_can_be_imported(run: Run) -> None:
     assert not allowed_modules.ALLOWED & set(allowed_modules.REFUSED)
 
 
+@pytest.mark.parametrize("name", ["datetime", "io", "pickle", "queue", "random", "secrets", "threading", "weakref"])
+def test_a_replaced_module_has_all_public_names_of_pythons_own(run: Run, name: str) -> None:
+    public = importlib.import_module(name).__all__
+    outcome = run(f"import {name}; print([each for each in {public!r} if not hasattr({name}, each)])")
+    assert outcome.lines == ["[]"]
+
+
 @pytest.mark.parametrize(
     "statement",
     [
