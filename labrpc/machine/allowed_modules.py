@@ -35,6 +35,7 @@ PRIVATE = frozenset(
             "xmlrpc.client",
             "xmlrpc.server",
         ),
+        *(f"compression.{name}" for name in ("bz2", "gzip", "lzma", "zlib", "zstd")),
         "concurrent.futures",
         "concurrent.futures._base",
         "concurrent.futures.thread",

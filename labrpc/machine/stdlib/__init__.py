@@ -159,6 +159,7 @@ _FILLS: dict[str, Fill] = {
     "_io": lambda host, modules, module: vars(sys.modules["_io"]) | file_modules.io_namespace(),
     "_warnings": _missing("it has one list of filters for the whole process"),
     "atexit": _atexit,
+    "compression.zstd._zstdfile": _of_files,
     "concurrent.futures.interpreter": _no_pool("InterpreterPoolExecutor"),
     "concurrent.futures.process": _no_pool("ProcessPoolExecutor"),
     "ctypes": _ctypes,

@@ -27,7 +27,19 @@ from labrpc.machine.stdlib.buffers import BUFFERS
 from labrpc.storage.file_system import constants
 from labrpc.storage.file_system.folder import SYSTEM_CALLS, DirEntry
 
-_EXECUTED = ("bz2", "configparser", "dbm.dumb", "genericpath", "glob", "lzma", "os", "pathlib", "posixpath", "shutil")
+_EXECUTED = (
+    "bz2",
+    "compression.zstd._zstdfile",
+    "configparser",
+    "dbm.dumb",
+    "genericpath",
+    "glob",
+    "lzma",
+    "os",
+    "pathlib",
+    "posixpath",
+    "shutil",
+)
 _MISSING = ("_winapi", "fcntl", "nt", "tarfile", "zipfile")
 """Modules that would reach the real system. Importing one from a module in `_EXECUTED` fails."""
 

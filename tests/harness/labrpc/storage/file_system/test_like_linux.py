@@ -67,6 +67,7 @@ CASES = {
     """,
     "modules": """
         import bz2, configparser, dbm.dumb, gzip, lzma, pickle, shelve
+        import compression.bz2, compression.gzip, compression.lzma, compression.zstd
         path = pathlib.Path("a/b/f.txt")
         t(lambda: path.parent.mkdir(parents=True), path.touch, lambda: path.write_text("[s]\\nk = v"), path.is_file)
         t(lambda: shutil.copytree("a", "c"), lambda: shutil.copy2(path, "a"), lambda: shutil.move("c", "a"))
@@ -77,10 +78,10 @@ CASES = {
             with tempfile.TemporaryFile() as nameless:
                 t(lambda: nameless.write(b"x"), lambda: file.write(b"x"), lambda: len(os.listdir(folder)))
         t(os.listdir, lambda: tempfile.mkstemp(dir=".")[1] == tempfile.mkstemp(dir=".")[1])
-        for module in (gzip, bz2, lzma):
+        for module in (gzip, bz2, lzma, compression.bz2, compression.gzip, compression.lzma, compression.zstd):
             with module.open("z", "wt") as file:
                 file.write("packed")
-            t(module.open("z").read)
+            t(module.open("z").read, lambda: os.remove("z"))
         with shelve.open("shelf") as shelf, dbm.dumb.open("db") as db:
             shelf["k"], db["k"] = [1], "v"
         t(lambda: dict(shelve.open("shelf")), lambda: dict(dbm.dumb.open("db")))
