@@ -206,6 +206,9 @@ def test_a_sample_of_the_mistakes_is_caught():
         ("back-by-one", "test_fast_backup"),
         ("late-answers-counted", "test_late_acknowledgements"),
         ("snapshot-installed-again", "test_snapshot_install"),
+        ("indices-compared-with-is", "test_snapshot_install"),
+        ("versions-compared-with-is", "test_busy_server"),
+        ("applied-index-compared-with-is", "test_rsm_snapshot"),
     ],
 )
 def test_a_test_sharpened_for_a_mistake_catches_it(tmp_path, mutant, test):
