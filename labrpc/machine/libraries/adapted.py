@@ -53,6 +53,8 @@ def replacement(host: Any, full: str) -> ModuleType | None:
             changes = _doing_nothing(libraries.real(full))
         case "ast":
             changes = {"set": loader.builtins.set}
+        case "bdb":  # importing it reads `sys.monitoring`, which a host lacks
+            changes = {}
         case "codecs":
             changes = {"builtins": loader.builtins}
         case "tokenize":

@@ -54,6 +54,7 @@ _PROCESS_FUNCTIONS = (
     "wait",
     "waitid",
     "waitpid",
+    "waitstatus_to_exitcode",
 )
 """Functions that a project may import but not call. `fork` is left out, since libraries test whether it exists."""
 _RUNNING = "exec", "popen", "spawn", "system"

@@ -74,6 +74,8 @@ answer = [os.path.getsize(name) for name in 'abc']""",
     "threads": """import _thread, queue; from multiprocessing.pool import ThreadPool
 box = queue.Queue(); _thread.start_new_thread(box.put, (1,))
 with ThreadPool(2) as pool: answer = box.get(), pool.map(abs, [-2, -3])""",
+    "imported without use": """import bdb, multiprocessing.managers, multiprocessing.shared_memory
+answer = bdb.BdbQuit.__name__, multiprocessing.managers.BaseManager.__name__""",
     "global enum": """import enum
 @enum.global_enum
 class Phase(enum.IntEnum): HEAD = 1
