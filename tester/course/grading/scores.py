@@ -8,6 +8,7 @@ explains when a test's points are pending or provisional.
 
 from __future__ import annotations
 
+import datetime
 import functools
 from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
@@ -18,6 +19,7 @@ from types import MappingProxyType
 from typing import NamedTuple
 
 from tester.course.grading.allowances import Allowance
+from tester.course.grading.doubts import Doubt
 from tester.course.grading.jobs_and_outcomes import Outcome
 from tester.course.grading.needed_runs import NeededRuns
 from tester.course.grading.one_test_score import TestScore, score_test
@@ -33,13 +35,27 @@ HOW_TO_FINISH = "your instructor gets the final points with `tester grade`, whic
 
 @dataclass(frozen=True)
 class PartScore:
-    """The scores of a part's tests, in the course's order, with the submission that is graded for this part."""
+    """The scores of a part's tests, in the course's order, with the submission that is graded for this part.
+
+    Attributes:
+        deadline: the time from which `submission.days_late` counts, or None if the part has no due date. It includes
+            an extension from the course system or from the list of late work, but not the one in `allowed`.
+        submitted_at: None if a list gave only a number of days, or if there is no list.
+        time_source: where the lateness comes from, such as `2A/late.csv` or `the date of the commit`, or "".
+        team: the name of the team whose work this is, or "".
+        doubts: why the part's grade is withheld. A part without a submission may have doubts too.
+    """
 
     part: str
     tests: tuple[TestScore, ...]
     submission: Submission
     late: LateRule
     allowed: Allowance = field(default_factory=Allowance)
+    deadline: datetime.datetime | None = None
+    submitted_at: datetime.datetime | None = None
+    time_source: str = ""
+    team: str = ""
+    doubts: tuple[Doubt, ...] = ()
 
     @property
     def points(self) -> Decimal:
@@ -260,11 +276,11 @@ class SubmissionScore:
 
     @property
     def grades(self) -> tuple[Grade, ...]:
-        """One grade for each of `scales`. A scale is skipped if none of its parts is graded, or points are pending."""
+        """One grade for each of `scales`. A scale is skipped unless a part is graded, and all points are known."""
         found = []
         for scale in self.scales:
             parts = [part for part in self.parts if part.part in scale.parts]
-            if not any(part.is_graded for part in parts) or any(part.unresolved for part in parts):
+            if not any(part.is_graded for part in parts) or any(part.unresolved or part.doubts for part in parts):
                 continue
             total = _sum(part.total for part in parts)
             of = _sum(part.of for part in parts)
@@ -280,8 +296,13 @@ class SubmissionScore:
         return any(test.is_settled for test in self.tests)
 
     @property
+    def is_withheld(self) -> bool:
+        """Whether the grade of some part is in doubt. The total must then not be shown."""
+        return any(part.doubts for part in self.parts)
+
+    @property
     def is_final(self) -> bool:
-        return not (self.unresolved or self.refused or self.is_provisional)
+        return not (self.unresolved or self.refused or self.is_provisional or self.is_withheld)
 
     @property
     def earned(self) -> Decimal:
