@@ -15,7 +15,7 @@ from unittest import mock
 
 from tester.instructor.grade import command as grade
 from tester.instructor.roster.migrate import open_grading
-from tester.instructor.roster.points import Points, derive
+from tester.instructor.roster.standings import Points, derive
 from tester.instructor.roster.semester_records import SemesterRecords, stored_course
 from tester.parts import PARTS
 from tests.harness.tester.instructor.roster.course_systems import Assignment, Canvas, Person, Sent, table, time_of

@@ -1,10 +1,9 @@
 """Stores a grading in one SQLite file. Each run is written as it ends, so a grading that was killed can continue.
 
-    OUT/grades.sqlite     submissions, by (author's key, part); plan; outcomes, by (digest, suite, test, run, seed)
+    OUT/grades.sqlite     each author's submissions for each part; plan; outcomes, by (digest, suite, test, run, seed)
     OUT/grades.lock       locked while a process grades into OUT
 
-A new grading keeps the earlier results: a student's result for a part stays until that student is graded for that part
-again.
+A new grading keeps the earlier submissions and their results.
 
 Results do not depend on the order in which runs end. `outcomes` returns them in the order of the plan. Each test keeps
 artefacts for its two lowest-numbered failing runs. Runs that have only risked harm come after all others.
@@ -13,6 +12,7 @@ artefacts for its two lowest-numbered failing runs. Runs that have only risked h
 from __future__ import annotations
 
 import contextlib
+import functools
 import json
 import os
 import sqlite3
@@ -30,6 +30,7 @@ from labrpc.errors import HarnessError, UsageError
 from raftlab.handed_in import DATABASE
 from tester.course.grading.jobs_and_outcomes import Job, Outcome
 from tester.course.settings.arrival import Arrival
+from tester.course.submission.receipt import Receipt
 from tester.course.submission.submission import Refusal, Submission
 from tester.engine.risks import is_only_risk
 from tester.engine.status import Status
@@ -40,7 +41,7 @@ if sys.platform != "win32":
 
 
 FILE = DATABASE
-FORMAT = "3"
+FORMAT = "4"
 EXPLAINED = 2
 """How many failing runs of each test keep their artefacts. The lowest-numbered runs are chosen."""
 
@@ -54,8 +55,8 @@ CREATE TABLE IF NOT EXISTS facts (name TEXT PRIMARY KEY, value TEXT NOT NULL) WI
 CREATE TABLE IF NOT EXISTS submissions (
     name TEXT, part TEXT, original TEXT NOT NULL, digest TEXT, refusal TEXT, notes TEXT NOT NULL,
     left_out TEXT NOT NULL, days_late REAL NOT NULL, handed_in TEXT NOT NULL DEFAULT '',
-    arrival TEXT NOT NULL DEFAULT '',
-    PRIMARY KEY (name, part)) WITHOUT ROWID;
+    arrival TEXT NOT NULL DEFAULT '', receipt TEXT NOT NULL DEFAULT '');
+CREATE INDEX IF NOT EXISTS submissions_of_author ON submissions (name, part);
 CREATE INDEX IF NOT EXISTS submissions_of_code ON submissions (digest, part);
 CREATE TABLE IF NOT EXISTS trees (digest TEXT PRIMARY KEY, files BLOB NOT NULL);
 CREATE TABLE IF NOT EXISTS plan (
@@ -155,9 +156,9 @@ class Store:
         submission are, unless another student handed in that same code: the seeds may then be the other student's.
         """
         rows = self._db.execute(
-            "SELECT test, run, seed FROM plan WHERE part = ?1 AND digest IN (?2, (SELECT digest FROM submissions "
-            "AS own WHERE part = ?1 AND name = ?3 AND NOT EXISTS (SELECT 1 FROM submissions "
-            "WHERE digest = own.digest AND part = ?1 AND name != ?3))) ORDER BY digest = ?2",
+            "SELECT test, run, seed FROM plan WHERE part = ?1 AND digest IN (SELECT ?2 UNION SELECT digest "
+            "FROM submissions AS own WHERE part = ?1 AND name = ?3 AND NOT EXISTS (SELECT 1 FROM submissions "
+            "WHERE digest = own.digest AND part = ?1 AND name != ?3)) ORDER BY digest = ?2, place",
             (part, submission.digest, submission.name),
         )
         return {(test, run): seed for test, run, seed in rows}
@@ -182,7 +183,7 @@ class Store:
             seeds: the fingerprint of the seeds' source.
             course: the course's rules in JSON, for programs that read the file.
             settings: more data for programs that read the file, for example `{"not_sandboxed": "", "seeds": "hidden"}`.
-            is_recorded: whether `replace_all` has already stored the submissions' names and times.
+            is_recorded: whether `replace_all` has already stored the submissions.
 
         Raises:
             UsageError: the stored outcomes used other seeds, or the file cannot be written.
@@ -199,10 +200,11 @@ class Store:
             self.set_fact("settings", json.dumps(dict(settings or {}), sort_keys=True))
             submissions, plan = list(submissions), list(plan)  # making the plan may read the earlier one
             for entry in submissions:
-                self._insert(entry, () if is_recorded else parts)
+                if not is_recorded:
+                    places = [(entry.name, part) for part in parts]
+                    self._db.executemany("DELETE FROM submissions WHERE name = ? AND part = ?", places)
+                    self._insert(entry, parts)
                 if isinstance(entry, Submission):
-                    files = zlib.compress(msgspec.msgpack.encode(dict(entry.files)), _LEVEL)
-                    self._db.execute("INSERT OR IGNORE INTO trees VALUES (?, ?)", (entry.digest, files))
                     planned = [(entry.digest, part) for part in parts]
                     self._db.executemany("DELETE FROM plan WHERE digest = ? AND part = ?", planned)
             unused = "NOT EXISTS (SELECT 1 FROM submissions WHERE"
@@ -216,7 +218,7 @@ class Store:
             )
 
     def replace_all(self, work: Iterable[Submission | Refusal]) -> None:
-        """Replaces the whole record of who handed in which work for which parts. Only `begin` stores the files."""
+        """Replaces the whole record of who handed in which work for which parts."""
         with self.transaction():
             self._db.execute("DELETE FROM submissions")
             for entry in work:
@@ -224,20 +226,27 @@ class Store:
 
     def _insert(self, entry: Submission | Refusal, parts: Iterable[str]) -> None:
         rows = [(entry.name, part, *_row_of(entry)) for part in parts]
-        self._db.executemany("INSERT OR REPLACE INTO submissions VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?)", rows)
+        self._db.executemany("INSERT INTO submissions VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)", rows)
+        if isinstance(entry, Submission) and not self._has_files(entry.digest):
+            files = zlib.compress(msgspec.msgpack.encode(dict(entry.files)), _LEVEL)
+            self._db.execute("INSERT INTO trees VALUES (?, ?)", (entry.digest, files))
+
+    def _has_files(self, digest: str) -> bool:
+        return self._db.execute("SELECT 1 FROM trees WHERE digest = ?", (digest,)).fetchone() is not None
 
     def submissions(self) -> list[Submission]:
         """Returns the submissions of all gradings so far, sorted by name and part. One may cover several parts."""
+        columns = "name, digest, left_out, notes, days_late, original, handed_in, arrival, receipt"
         rows = self._db.execute(
-            "SELECT name, digest, files, left_out, notes, days_late, original, handed_in, arrival, group_concat(part) "
-            "FROM submissions JOIN trees USING (digest) "
-            "GROUP BY name, digest, left_out, notes, days_late, original, handed_in, arrival ORDER BY name, min(part)"
+            f"SELECT {columns}, group_concat(part) FROM submissions JOIN trees USING (digest) "
+            f"GROUP BY {columns} ORDER BY name, min(part)"
         )
+        files_of = functools.cache(self.files_of)
         return [
             Submission(
                 name=name,
                 digest=digest,
-                files=msgspec.msgpack.decode(zlib.decompress(files), type=dict[str, bytes]),
+                files=files_of(digest),
                 left_out=tuple(json.loads(left_out)),
                 notes=tuple(json.loads(notes)),
                 days_late=days_late,
@@ -245,8 +254,9 @@ class Store:
                 parts=tuple(sorted(parts.split(","))),
                 handed_in=handed_in,
                 arrival=msgspec.json.decode(arrival or "{}", type=Arrival),
+                receipt=msgspec.json.decode(receipt or "{}", type=Receipt),
             )
-            for name, digest, files, left_out, notes, days_late, original, handed_in, arrival, parts in rows
+            for name, digest, left_out, notes, days_late, original, handed_in, arrival, receipt, parts in rows
         ]
 
     def files_of(self, digest: str) -> dict[str, bytes]:
@@ -256,10 +266,10 @@ class Store:
 
     def refusals(self) -> list[Refusal]:
         """Returns the submissions that could not be graded, sorted by name."""
+        columns = "name, refusal, original, handed_in, digest, days_late, arrival, receipt"
         rows = self._db.execute(
-            "SELECT name, refusal, original, group_concat(part), handed_in, digest, days_late, arrival "
-            "FROM submissions WHERE refusal IS NOT NULL "
-            "GROUP BY name, refusal, original, handed_in, digest, days_late, arrival ORDER BY name, min(part)"
+            f"SELECT {columns}, group_concat(part) FROM submissions WHERE refusal IS NOT NULL "
+            f"GROUP BY {columns} ORDER BY name, min(part)"
         )
         return [
             Refusal(
@@ -271,8 +281,9 @@ class Store:
                 content or "",
                 days_late,
                 msgspec.json.decode(arrival or "{}", type=Arrival),
+                receipt=msgspec.json.decode(receipt or "{}", type=Receipt),
             )
-            for name, why, original, parts, handed_in, content, days_late, arrival in rows
+            for name, why, original, handed_in, content, days_late, arrival, receipt, parts in rows
         ]
 
     def handed_in(self) -> list[Submission | Refusal]:
@@ -490,7 +501,7 @@ def _lock(out: Path) -> Any:
             fcntl.flock(file, fcntl.LOCK_EX | fcntl.LOCK_NB)
     except BlockingIOError:
         file.close()
-        raise UsageError(f"another process is grading into {out}; wait until it ends, or name another folder") from None
+        raise UsageError(f"another process is grading into {out}; wait until it ends, and try again") from None
     except OSError as error:
         file.close()
         raise HarnessError(f"{out / _LOCK} cannot be locked: {error}; choose a folder on a local disk") from None
@@ -509,11 +520,11 @@ def _without_suite(job: Job) -> tuple[str, str, int, int]:
 
 
 def _row_of(work: Submission | Refusal) -> tuple[Any, ...]:
-    arrival = msgspec.json.encode(work.arrival).decode()
+    arrival, receipt = msgspec.json.encode(work.arrival).decode(), msgspec.json.encode(work.receipt).decode()
+    evidence = work.days_late, work.handed_in, arrival, receipt
     if isinstance(work, Refusal):
-        return work.original, work.content or None, work.reason, "[]", "[]", work.days_late, work.handed_in, arrival
-    notes, left_out = json.dumps(work.notes), json.dumps(work.left_out)
-    return work.original, work.digest, None, notes, left_out, work.days_late, work.handed_in, arrival
+        return work.original, work.content or None, work.reason, "[]", "[]", *evidence
+    return work.original, work.digest, None, json.dumps(work.notes), json.dumps(work.left_out), *evidence
 
 
 def _describe_seeds(before: str, now: str) -> str:

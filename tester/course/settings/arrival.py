@@ -9,7 +9,7 @@ import msgspec
 
 from tester.course.settings.days_late import days_between
 
-_ROUNDING_S = 3660
+ROUNDING_S = 3660
 """Deadlines this close count as equal, because Moodle rounds a lateness to the hour and a time to the minute."""
 
 
@@ -38,7 +38,7 @@ class Arrival(msgspec.Struct, frozen=True, omit_defaults=True):
         matches one of the `former` due dates before `due`, `due_then` is set to that date instead.
         """
         if due is not None and self.own_due is not None:
-            due = min((old for old in former if old < due and abs(old - self.own_due) <= _ROUNDING_S), default=due)
+            due = min((old for old in former if old < due and abs(old - self.own_due) <= ROUNDING_S), default=due)
         return msgspec.structs.replace(self, due_then=due)
 
     def deadline(self, due: float | None) -> float | None:
@@ -49,14 +49,14 @@ class Arrival(msgspec.Struct, frozen=True, omit_defaults=True):
             return due or self.due_then
         if due is None or self.due_then in (None, due):
             return self.own_due
-        return max(self.own_due, due) if self.own_due > (self.due_then or 0) + _ROUNDING_S else due
+        return max(self.own_due, due) if self.own_due > (self.due_then or 0) + ROUNDING_S else due
 
     def is_late_despite_extension(self, due: float | None) -> bool:
         """Whether the course system has given the student a later deadline than `due`, and the work missed it."""
         deadline = self.deadline(due)
         if self.at is None or due is None or deadline is None:
             return False
-        return due + _ROUNDING_S < deadline < self.at
+        return due + ROUNDING_S < deadline < self.at
 
     def days_late(self, listed: float, due: float | None, zone: datetime.tzinfo | None) -> float:
         """Returns the days late, minus any extension. `listed` is the number of days to use if `at` is unknown."""

@@ -61,6 +61,11 @@ class Rules:
     def of_part(self, part: str) -> tuple[TestRule, ...]:
         return tuple(rule for rule in self.tests if rule.part == part)
 
+    def for_part(self, part: str) -> Rules:
+        """Returns a copy that has only the tests, the due date and the late rule of `part`."""
+        due = {part: self.due[part]} if part in self.due else {}
+        return replace(self, tests=self.of_part(part), due=due, late=self.late_of(part), late_before={})
+
     def late_of(self, part: str) -> LateRule:
         return self.late_before.get(part, self.late)
 

@@ -134,7 +134,9 @@ class InstructorTable:
         if self._path is None or key not in _DEFAULT_PATHS:
             return None
         values = {**self._common, **self._of_part.get(part, {})}
-        if key in values or any(map(values.get, alternatives_of(key))):
+        # `submitted = false` says that no list is needed. One that is there all the same must not be overlooked.
+        is_switched_off = key in values and key != "submitted"
+        if is_switched_off or any(map(values.get, alternatives_of(key))):
             return None
         path = self._path.parent / _DEFAULT_PATHS[key].replace(_PART, part)
         lab = self._value("lab", "")

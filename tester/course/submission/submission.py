@@ -6,6 +6,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field
 
 from tester.course.settings.arrival import Arrival
+from tester.course.submission.receipt import Receipt
 
 
 @dataclass(frozen=True)
@@ -40,6 +41,7 @@ class Submission:
     arrival: Arrival = field(default_factory=Arrival)
     found_in: str = field(default="", compare=False)
     content: str = field(default="", compare=False)
+    receipt: Receipt = field(default_factory=Receipt)
 
 
 @dataclass(frozen=True)
@@ -47,8 +49,8 @@ class Refusal:
     """A submission that cannot be graded, and the reason.
 
     Attributes:
-        name, original, parts, handed_in, days_late, arrival: as in `Submission`. If the instructor repairs the work,
-            the repaired submission inherits `handed_in`, `days_late` and `arrival`.
+        name, original, parts, handed_in, days_late, arrival, receipt: as in `Submission`. If the instructor repairs
+            the work, the repaired submission inherits the name of the file and its time.
         content: a hash of the refused upload, by which it is recognised later; "" if it is unknown.
         is_empty: whether nothing in it could be the work, as in a PDF. False for a damaged archive. Not stored.
     """
@@ -62,3 +64,4 @@ class Refusal:
     days_late: float = 0.0
     arrival: Arrival = field(default_factory=Arrival)
     is_empty: bool = field(default=False, compare=False)
+    receipt: Receipt = field(default_factory=Receipt)

@@ -175,7 +175,7 @@ def _from_course(
     paths = {name: _default_path(table, keys[name], parts, spelled[name]) for name in lacking}
     defaults = {name: default for name, default in paths.items() if default is not None}
     if "submitted" in keys:
-        late_lists = {saved_list(table.default("submitted", part)) for part in parts or [""]}
+        late_lists = {_default_late_list(table, part) for part in parts or [""]}
         if late_list := _common_path(late_lists, parts, "--submitted"):
             defaults["submitted"] = late_list
     filled = {name: _as_option(name, value) for name, value in (found | defaults).items()}
@@ -222,6 +222,15 @@ def _default_path(table: InstructorTable, key: str, parts: Sequence[str], option
     if key == "gradebook":
         return saved_list(path) or path
     return path
+
+
+def late_list_of(table: InstructorTable, part: str) -> Path | None:
+    """Returns the path of the course's list of late work in `part`, if it has one. The file may be missing."""
+    return table.value("submitted", [part]) or _default_late_list(table, part)
+
+
+def _default_late_list(table: InstructorTable, part: str) -> Path | None:
+    return saved_list(table.default("submitted", part))
 
 
 def saved_list(default: Path | None) -> Path | None:

@@ -54,19 +54,20 @@ from tester.instructor.grade.record_reports import record, unrecorded_runs
 from tester.instructor.grade.request import GradeRequest
 from tester.instructor.release.drift import drift
 from tester.instructor.results.dry_run import print_submissions
-from tester.instructor.results.results_folder import is_ours, make_private
+from tester.instructor.results.results_folder import is_ours, make_private, open_to_its_group
 from tester.instructor.results.terminal_tables import points_table
 from tester.instructor.results.unrun_work import unrun_causes, unrun_lines
 from tester.instructor.results.write_results import check_place, write
 from tester.instructor.roster.changed_tests import record_tests
-from tester.instructor.roster.changes import changes, days_that_stay
+from tester.instructor.roster.changes import changes, withheld
 from tester.instructor.roster.class_input import ClassInput
-from tester.instructor.roster.downloads.one_for_each_student import HandIn
+from tester.instructor.roster.findings import Findings
 from tester.instructor.roster.migrate import open_store, recall_shown
-from tester.instructor.roster.points import Points, derive, students_without_work
-from tester.instructor.roster.read_class import read_class
-from tester.instructor.roster.semester_records import SemesterRecords, stored_course
-from tester.instructor.roster.slip_days import overspent
+from tester.instructor.roster.newest_work import Work
+from tester.instructor.roster.read_class import Download, read_class
+from tester.instructor.roster.semester import Semester
+from tester.instructor.roster.semester_records import SemesterRecords
+from tester.instructor.roster.standings import Points, derive, students_without_work
 from tester.instructor.roster.todays_rules import CourseFile, check_course_file, record_policies, with_todays_rules
 from tester.instructor.similar.similar_code import GIVES_RAFT, FlaggedPairs, flagged_pairs, similar_line
 from tester.instructor.spreadsheets.safe_text import plain
@@ -80,9 +81,8 @@ _FROM_COURSE = (
 def register(app: typer.Typer) -> None:
     app.command(
         "grade",
-        epilog="Exit codes: 0 if everything was graded, 1 if a submission was refused or a run could not be "
-        "completed, 2 for a usage error or if a student cannot be identified, 3 for an internal error of "
-        "raftlab, and 130 after Ctrl-C.",
+        epilog="Exit codes: 0 if everything was graded, 1 if a submission was refused, a grade is withheld or a run "
+        "could not be completed, 2 for a usage error, 3 for an internal error of raftlab, and 130 after Ctrl-C.",
     )(with_course_defaults(as_command(GradeRequest, grade), *_FROM_COURSE, out="results", names_file="names"))
 
 
@@ -94,7 +94,7 @@ _WITHOUT_FRESH = "; leave out --fresh this time, because it would delete the sav
 def grade(out: Console, err: Console, request: GradeRequest) -> int:
     """Runs `tester grade`, and returns the exit code.
 
-    The code is 1 if a submission was refused or a run is unresolved, 130 if the user stopped the command, and else 0.
+    The code is 1 if a grade in the graded parts is not final, 130 if the user stopped the command, and else 0.
 
     Raises:
         UsageError: an argument is invalid, or names a file or a part that does not exist.
@@ -112,7 +112,7 @@ def grade(out: Console, err: Console, request: GradeRequest) -> int:
     differences = _drift(request, rules)
     warn(err, *differences)
     make_private(request.out)
-    with open_store(request.out) as store, stops_on_sigterm():
+    with open_to_its_group(request.out), open_store(request.out) as store, stops_on_sigterm():
         _keep_private(err, request)
         note_graded_folders(err, request)
         reminder = ""
@@ -140,7 +140,7 @@ def grade(out: Console, err: Console, request: GradeRequest) -> int:
             text = "stopped; all points are written, but some reports lack the students' code; to add it, run the same"
             say_stopped(err, f"{text} command again{reminder}")
             return STOPPED
-        return _conclude(err, store, grading.whole, grading.refusals, reminder)
+        return _conclude(err, store, grading, points, reminder)
 
 
 def _keep_private(err: Console, request: GradeRequest) -> None:
@@ -207,6 +207,7 @@ class _Grading:
     rules: Rules
     whole: Rules
     records: SemesterRecords
+    findings: Findings
     submissions: list[Submission]
     refusals: list[Refusal]
     inputs: InputWatch
@@ -219,9 +220,9 @@ def _begin(
     """Reads the submissions and plans their runs. Stores both, so that the command can continue after a stop."""
     earlier = json.loads(store.fact("course", "{}"))
     rules = _as_begun(err, rules, earlier)
-    records, file, whole, download = _read(err, store, request, rules)
-    titles = records.roster.titles()
-    results = [replace(new.result, original=titles.get(key, new.original)) for key, new in download.items()]
+    semester, file, download, findings = _read(err, store, request, rules)
+    records, whole = semester.records, semester.rules
+    results = _work_that_counts(records, download, rules.parts)
     submissions = [result for result in results if isinstance(result, Submission)]
     refusals = [result for result in results if isinstance(result, Refusal)]
     # A student's seeds are derived from the handle, which stays the same when a list spells the name differently.
@@ -248,13 +249,24 @@ def _begin(
             store.set_fact(GIVES_RAFT, "true")
         record_tests(store, rules.parts, [submission.digest for submission in submissions])
     _print_kept(err, records, rules, download, rules.changed_since(earlier))
-    return _Grading(rules, whole, records, submissions, refusals, inputs, flagged_pairs(store))
+    return _Grading(rules, whole, records, findings, submissions, refusals, inputs, flagged_pairs(store))
+
+
+def _work_that_counts(records: SemesterRecords, download: Download, parts: Sequence[str]) -> list[Work]:
+    """Returns the newest work of each author in `download`, under the name that the results show."""
+    titles = records.roster.titles()
+    work_by_content: dict[tuple[str, str], Work] = {}
+    for key, hand_in in download.items():
+        for work in (records.work[key][part] for part in parts):
+            content = work.digest if isinstance(work, Submission) else work.reason
+            work_by_content[key, content] = replace(work, original=titles.get(key, hand_in.original))
+    return [*work_by_content.values()]
 
 
 def _print_warnings(err: Console, grading: _Grading, points: Points, *, has_drift: bool) -> None:
     """Prints what the instructor should check before publishing the `points`."""
-    records, rules, whole = grading.records, grading.rules, grading.whole
-    warn(err, *changes(records, points, rules.parts), *_missing(records, rules), *_overspent(records, whole, points))
+    records, rules = grading.records, grading.rules
+    warn(err, *changes(records, points, rules.parts), *_missing(records, points, rules))
     if has_drift:
         warn(err, "the students' lab differs from the files that `tester grade` used; the differences are listed above")
     for line in unrun_lines((score, unrun_causes(score, rules.parts)) for score in points.scores.values()):
@@ -263,12 +275,8 @@ def _print_warnings(err: Console, grading: _Grading, points: Points, *, has_drif
 
 def _read(
     err: Console, store: Store, request: GradeRequest, rules: Rules
-) -> tuple[SemesterRecords, CourseFile, Rules, dict[str, HandIn]]:
-    """Loads the semester's records, and adds this command's input: submissions, and lists of students and lateness.
-
-    Returns four values: the records; where the course file is; the rules of all parts, including parts that were graded
-    earlier; and this command's submissions by roster key.
-    """
+) -> tuple[Semester, CourseFile, Download, Findings]:
+    """Loads the semester's facts, adds this command's submissions, and reads all lists again."""
     known = CourseFile.load(store)
     if request.course.path is None and known.parts:
         path = known.find(request.out) or known.places[-1]
@@ -276,28 +284,29 @@ def _read(
             f"the results in {request.out} were graded with {path}, which this command would ignore; add --course "
             f"{path}, or name another folder with --out"
         )
-    records, file = SemesterRecords.load(store), known.after(request.course.path, request.out, rules.parts)
+    records, file = SemesterRecords.load(store), known.after(store, request.course, rules.parts)
     warn(err, *check_course_file(store, request.course, file.parts))
     whole, warnings = with_todays_rules(store, rules, request.course, file.parts)
     warn(err, *recall_shown(records, store), *warnings)
+    semester = Semester(records, request.course, whole, file.parts, request.out)
     sources = ClassInput(**{field.name: getattr(request, field.name) for field in fields(ClassInput)})
-    download = read_class(err, records, sources, rules, whole, store.outcomes)
+    download, findings = read_class(semester, sources, rules, store.outcomes)
+    warn(err, *dict.fromkeys((*semester.notes, *findings.notes)))
     _record_scales(records, request.course.instructor, rules)
-    warn(err, *days_that_stay(records, stored_course(store), whole))
-    return records, file, whole, download
+    return semester, file, download, findings
 
 
 def _record_scales(records: SemesterRecords, table: InstructorTable, rules: Rules) -> None:
-    """Records the maximum grade (`of` in course.toml) of each part that has no scale yet.
+    """Records the maximum grade (`of` in course.toml) of each part, unless it was uploaded together with others.
 
     The reports can then show the scaled grades before `tester gradebook` has run.
     """
-    known = {part for scale in records.scales for part in scale.parts}
+    scale_by_part = {part: scale for scale in records.scales for part in scale.parts}
     for part in rules.parts:
-        if part in known or not rules.points_of(part):  # 0 points cannot be scaled
-            continue
-        if out_of := table.value("of", [part], "--of"):
-            records.set_scale(Scale((part,), Decimal(str(out_of))))
+        scale = scale_by_part.get(part, Scale((part,)))
+        out_of = table.value("of", [part], "--of")
+        if out_of and scale.parts == (part,) and rules.points_of(part):  # 0 points cannot be scaled
+            records.set_scale(replace(scale, out_of=Decimal(str(out_of))))
 
 
 def _dry_run(out: Console, err: Console, request: GradeRequest, rules: Rules) -> int:
@@ -308,13 +317,14 @@ def _dry_run(out: Console, err: Console, request: GradeRequest, rules: Rules) ->
         open_store(request.out if (request.out / GRADES).exists() else Path(empty)) as store,
     ):
         rules = _as_begun(err, rules, json.loads(store.fact("course", "{}")))
-        records, _, whole, download = _read(err, store, request, rules)
-        points = derive(records, whole, store.outcomes)
+        semester, _, download, findings = _read(err, store, request, rules)
+        records = semester.records
+        points = derive(records, semester.rules, store.outcomes, findings)
     print_submissions(out, rules.parts, records, points, download)
     distinct = {hand_in.result.digest for hand_in in download.values() if isinstance(hand_in.result, Submission)}
     say(out, cpu_time_sentence(rules, len(distinct) or 1))
-    warn(err, *(f"after grading, {line}" for line in changes(records, points, rules.parts)), *_missing(records, rules))
-    warn(err, *_drift(request, rules))
+    warn(err, *(f"after grading, {line}" for line in changes(records, points, rules.parts)))
+    warn(err, *_missing(records, points, rules), *withheld(points, semester.rules.parts), *_drift(request, rules))
     say(err, "nothing was graded; to grade, leave out --dry-run")
     return _UNFINISHED if any(isinstance(hand_in.result, Refusal) for hand_in in download.values()) else 0
 
@@ -324,14 +334,9 @@ def _drift(request: GradeRequest, rules: Rules) -> list[str]:
     return drift(lab, request.course, rules.parts) if lab else []
 
 
-def _overspent(records: SemesterRecords, term: Rules, points: Points) -> list[str]:
-    titles, found = records.roster.titles(), overspent(records, term, points)
-    return [f"{plain(titles[key])}, {part}: {why}" for (key, part), why in found.items()]
-
-
-def _missing(records: SemesterRecords, rules: Rules) -> list[str]:
+def _missing(records: SemesterRecords, points: Points, rules: Rules) -> list[str]:
     titles = records.roster.titles()
-    names = "; ".join(sorted(plain(titles[key]) for key in students_without_work(records, rules.parts)))
+    names = "; ".join(sorted(plain(titles[key]) for key in students_without_work(records, points, rules.parts)))
     return [f"no submission for {', '.join(rules.parts)}: {names}"] if names else []
 
 
@@ -438,7 +443,7 @@ def _forget_runs(store: Store, rules: Rules, out: Path) -> None:
 def _mark_as_pending(err: Console, store: Store, grading: _Grading, out: Path) -> None:
     """Rewrites an earlier grading's files before the runs begin, so that a stop leaves no outdated total as final."""
     if is_ours(out) and needed_jobs(store, grading.rules.tests):
-        write(store, grading.whole, out, partial(_warn_of_edit, err), similar=grading.similar)
+        _write(err, store, grading, out)
 
 
 def _make_missing_runs(
@@ -466,7 +471,7 @@ def _record(err: Console, store: Store, grading: _Grading, out: Path, pool: Call
     runs = unrecorded_runs(store, derive(grading.records, grading.whole, store.outcomes).scores.values())
     if not runs:
         return True
-    write(store, grading.whole, out, partial(_warn_of_edit, err), similar=grading.similar)
+    _write(err, store, grading, out)
     count = "1 failing run" if len(runs) == 1 else f"{len(runs)} failing runs"
     try:
         say(err, f"the points are written; repeating {count} to show the students' code in their reports")
@@ -496,7 +501,7 @@ def _pool(request: GradeRequest, inputs: InputWatch) -> Pool:
 
 
 def _show(out: Console, err: Console, store: Store, grading: _Grading, request: GradeRequest) -> Points:
-    points = write(store, grading.whole, request.out, partial(_warn_of_edit, err), similar=grading.similar)
+    points = _write(err, store, grading, request.out)
     if request.as_json:
         content = json.loads((request.out / "class.json").read_text(encoding="utf-8"))
         out.print(json.dumps(content), soft_wrap=True, markup=False, emoji=False)
@@ -507,19 +512,27 @@ def _show(out: Console, err: Console, store: Store, grading: _Grading, request: 
     return points
 
 
+def _write(err: Console, store: Store, grading: _Grading, out: Path) -> Points:
+    on_kept = partial(_warn_of_edit, err)
+    return write(store, grading.whole, out, on_kept, similar=grading.similar, findings=grading.findings)
+
+
 def _warn_of_edit(err: Console, file: Path, copy: Path) -> None:
     text = f"{file} was changed by hand, and has been regenerated without those changes"
     warn(err, f"{text}; your version is saved as {copy}")
 
 
-def _conclude(err: Console, store: Store, rules: Rules, refusals: Sequence[Refusal], reminder: str) -> int:
-    for refusal in refusals:
+def _conclude(err: Console, store: Store, grading: _Grading, points: Points, reminder: str) -> int:
+    for line in withheld(points, grading.whole.parts):
+        say(err, line, "red")
+    for refusal in grading.refusals:
         say(err, f"refused: {plain(refusal.original or refusal.name)}: {refusal.reason}", "red")
-    lost = len(needed_jobs(store, rules.tests))
+    lost = len(needed_jobs(store, grading.whole.tests))
     if lost:
         text = (
             f"{lost} runs could not be completed in two attempts, through no fault of the submissions; run the same "
             f"command again to repeat those runs{reminder}"
         )
         say(err, text, "red")
-    return _UNFINISHED if refusals or lost else 0
+    is_withheld = bool(withheld(points, grading.rules.parts))
+    return _UNFINISHED if grading.refusals or lost or is_withheld else 0

@@ -83,10 +83,8 @@ def _work_of(records: SemesterRecords, name: str, part: str) -> Submission:
     keys = NamesInPart(records, part).meant_by(SheetRow("--student", {"name": name.strip()}))
     if not keys:
         raise UsageError(f"no student or team is called {name}{near(name, records.roster.titles().values())}")
-    counted, teams = records.counted(), records.roster.teams_in(part)
-    # The members of a team that is graded like one student have no work of their own.
-    authors = (key if part in counted.get(key, {}) or key not in teams else teams[key].author for key in keys)
-    works = [counted[key][part] for key in authors if part in counted.get(key, {})]
+    counted = records.whose_work(part)
+    works = [counted[key].work for key in keys if key in counted]
     if not works:
         raise UsageError(f"no work of {name} has been graded for part {part}")
     if len({getattr(work, "digest", "") for work in works}) > 1:

@@ -21,8 +21,8 @@ from tester.course.submission.submission import Refusal, Submission
 from tester.instructor.results.results_json import days_sentence
 from tester.instructor.results.unrun_work import REMEDY, foreseen_causes
 from tester.instructor.roster.downloads.one_for_each_student import HandIn
-from tester.instructor.roster.points import Points
 from tester.instructor.roster.semester_records import SemesterRecords
+from tester.instructor.roster.standings import Points
 from tester.instructor.spreadsheets.safe_text import plain
 
 _WIDEST_NAME = 24
@@ -34,11 +34,12 @@ class _State(Enum):
 
     REFUSED = "refused"
     UNRUN = "will not run"
+    IN_DOUBT = "in doubt"
     LATE = "late"
     OK = "ok"
 
 
-_COLOURS = {_State.REFUSED: "red", _State.UNRUN: "red", _State.LATE: "yellow"}
+_COLOURS = {_State.REFUSED: "red", _State.UNRUN: "red", _State.IN_DOUBT: "yellow", _State.LATE: "yellow"}
 
 
 class _Line(NamedTuple):
@@ -86,6 +87,8 @@ def _describe(work: Submission, score: SubmissionScore, parts: Sequence[str]) ->
     causes = foreseen_causes(score, parts)
     if causes:
         state = _State.UNRUN
+    elif any(part.doubts for part in scored_parts):
+        state = _State.IN_DOUBT
     elif any(map(_is_late, scored_parts)):
         state = _State.LATE
     else:
@@ -111,6 +114,8 @@ def _late(part: PartScore) -> str:
     allowed, days = part.allowed, part.submission.days_late
     if allowed.points is not None:
         return f"{shown(allowed.points)} points, set by hand"
+    if part.doubts:
+        return "the grade would be withheld"
     if not days:
         return "on time"
     percent = shown(part.deduction_from(Decimal(100)))

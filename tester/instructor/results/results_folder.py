@@ -19,7 +19,7 @@ import itertools
 import json
 import os
 import stat
-from collections.abc import Callable, Collection, Iterable
+from collections.abc import Callable, Collection, Iterable, Iterator
 from pathlib import Path
 from types import TracebackType
 from typing import Self
@@ -48,14 +48,28 @@ def make_private(out: Path) -> None:
         out.mkdir(mode=0o700, parents=True, exist_ok=True)
         mode = stat.S_IMODE(out.stat().st_mode)
         is_empty = not any(out.iterdir())
-        if not mode & (stat.S_IRWXG | stat.S_IRWXO if is_empty else stat.S_IRWXO):
+        # `chmod 775` opens the folder to a group on purpose, whereas 755 is what most new folders get.
+        is_shared = not is_empty and (mode & stat.S_IWGRP or not mode & stat.S_IRWXO)
+        to_close = mode & (stat.S_IRWXO if is_shared else stat.S_IRWXG | stat.S_IRWXO)
+        if not to_close:
             return
         if not is_empty and not (out / GRADES).exists():  # others may need those files, as in /tmp
             raise UsageError(
                 f"{out} has other files and is open to all users, who could read the grades; name a new folder with "
                 f"--out, or run `chmod go= {out}`"
             )
-        out.chmod(mode & ~(stat.S_IRWXG | stat.S_IRWXO))
+        out.chmod(mode & ~to_close)
+
+
+@contextlib.contextmanager
+def open_to_its_group(out: Path) -> Iterator[None]:
+    """Gives the files that are created in this block the permissions that the folder `out` gives its group."""
+    umask = os.umask(0o077)
+    os.umask(umask & ~(out.stat().st_mode & stat.S_IRWXG))
+    try:
+        yield
+    finally:
+        os.umask(umask)
 
 
 def is_edited(out: Path, path: str) -> bool:

@@ -15,6 +15,7 @@ test's runs are included.
 from __future__ import annotations
 
 import csv
+import hashlib
 import io
 import re
 from collections.abc import Callable, Collection, Mapping, Sequence
@@ -22,24 +23,29 @@ from dataclasses import replace
 from decimal import Decimal
 from pathlib import Path
 
+import msgspec
+
 from labrpc.errors import HarnessError, UsageError
 from tester.course.grading.grades_database import Store
 from tester.course.grading.jobs_and_outcomes import Job
 from tester.course.grading.scores import SubmissionScore
 from tester.course.settings.course_rules import Rules
 from tester.instructor.results.class_page import REPORT, class_page
-from tester.instructor.results.class_table import class_csv, class_json, class_workbook
+from tester.instructor.results.class_table import class_csv, class_json, class_workbook, grade_cells
 from tester.instructor.results.results_folder import ResultsWriter, is_ours
 from tester.instructor.results.results_json import as_bytes, refusal_json, submission_json
 from tester.instructor.results.similar_failures import failing_alike
 from tester.instructor.results.student_page import failure_folder, refusal_page, student_page
-from tester.instructor.roster.points import Points, derive, missing_students
+from tester.instructor.roster.findings import Findings
 from tester.instructor.roster.semester_records import SemesterRecords
+from tester.instructor.roster.standings import Points, derive, missing_students
 from tester.instructor.similar.similar_code import FlaggedPairs, flagged_pairs
 from tester.instructor.spreadsheets.safe_text import cell
 
 _WRITTEN = ("class.csv", "class.xlsx", "class.json", "index.html", "submissions", "results-json")
 _ROSTER = "students.csv"
+_SHOWN = "result files"
+"""The name of the stored `_fingerprint` of the files that were last written."""
 _ARTEFACT = re.compile(r"[A-Za-z0-9][A-Za-z0-9._-]{0,99}")
 
 
@@ -64,6 +70,7 @@ def write(
     *,
     settle: bool = False,
     similar: FlaggedPairs | None = None,
+    findings: Findings | None = None,
 ) -> Points:
     """Writes all results below `out`, and removes outdated ones; returns the points.
 
@@ -71,12 +78,13 @@ def write(
         on_kept: is called as `on_kept(file, backup)` for each file that somebody has edited, before it is overwritten.
         settle: whether nobody will make the missing runs, so that each test is scored by its finished runs.
         similar: the result of `flagged_pairs`, if the caller has it already.
+        findings: what the course's lists leave open.
 
     Raises:
         UsageError: `out` cannot be written.
     """
     records = SemesterRecords.load(store)
-    points = derive(records, rules, store.outcomes)
+    points = derive(records, rules, store.outcomes, findings)
     if settle:
         points.scores = {key: score.settled() for key, score in points.scores.items()}
     scores, refusals = list(points.scores.values()), points.refusals
@@ -100,17 +108,40 @@ def write(
         if workbook is not None:
             tree.write("class.xlsx", workbook)
         tree.write("class.json", as_bytes(class_json(scores, refusals, rules.name, rules.tests)))
-        missing = missing_students(records, rules.parts)
+        missing = missing_students(records, points)
         tree.write("index.html", class_page(scores, refusals, rules.name, missing, similar.by_parts, paths_by_student))
-        tree.write(_ROSTER, roster_csv(records, rules.parts))
+        tree.write(_ROSTER, roster_csv(records, points))
+    store.set_fact(_SHOWN, _fingerprint(records, rules, points))
     return points
 
 
-def write_roster(records: SemesterRecords, rules: Rules, out: Path, on_kept: Callable[[Path, Path], object]) -> None:
-    """Like `write`, but writes only students.csv and keeps the other files."""
+def update(store: Store, rules: Rules, out: Path, on_kept: Callable[[Path, Path], object], findings: Findings) -> None:
+    """Like `write`, but writes only students.csv if the other files already show these results."""
+    records = SemesterRecords.load(store)
+    points = derive(records, rules, store.outcomes, findings)
+    if store.fact(_SHOWN) != _fingerprint(records, rules, points):
+        write(store, rules, out, on_kept, findings=findings)
+        return
     with ResultsWriter(out, on_kept) as tree:
-        tree.write(_ROSTER, roster_csv(records, rules.parts))
+        tree.write(_ROSTER, roster_csv(records, points))
         tree.keep_others()
+
+
+def _fingerprint(records: SemesterRecords, rules: Rules, points: Points) -> str:
+    """Returns a hash of all that the result files show, except the runs, which only `tester grade` changes."""
+    rows = [
+        (score.name, score.original, score.is_trial, score.is_partial, score.refused, grade_cells(score))
+        for score in points.scores.values()
+    ]
+    parts = [
+        (part.submission.digest, part.submission.days_late, part.submission.arrival.is_draft, part.allowed, part.doubts)
+        for score in points.scores.values()
+        for part in score.parts
+    ]
+    times = [(part.deadline, part.submitted_at, part.team) for score in points.scores.values() for part in score.parts]
+    refusals = [(refusal.name, refusal.original, refusal.reason) for refusal in points.refusals]
+    shown = rules.as_json(), rows, parts, times, refusals, missing_students(records, points)
+    return hashlib.sha256(msgspec.json.encode(shown, order="deterministic")).hexdigest()
 
 
 def report_files(score: SubmissionScore, store: Store, course: str, refused_parts: Sequence[str]) -> dict[str, bytes]:
@@ -157,10 +188,10 @@ def _report_files(
     return found
 
 
-def roster_csv(records: SemesterRecords, parts: Sequence[str]) -> bytes:
+def roster_csv(records: SemesterRecords, points: Points) -> bytes:
     """Returns CSV with a row for each student, including those who handed in nothing."""
-    teams = {part: team_of for part in parts if (team_of := records.roster.teams_in(part))}
-    missing = missing_students(records, parts)
+    teams = {part: team_of for part in points.standings if (team_of := records.roster.teams_in(part))}
+    missing = missing_students(records, points)
     lines = [["student", "key", "names", "addresses and IDs", "no submission", *(f"team in {p}" for p in teams)]]
     for key, title in sorted(records.roster.titles().items(), key=lambda item: item[1]):
         if not (student := records.roster.students[key]).is_team:

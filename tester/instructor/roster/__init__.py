@@ -1,8 +1,12 @@
 """Tracks a course's semester: who the students are, what they handed in and when, and the resulting points.
 
-    downloads/ --matching--> roster keys --> SemesterRecords (stored) --+
-                                                                        +--> derive --> tables, reports, uploads
-    course.toml, exceptions.csv -----------> today's rules -------------+       '--> what has changed, and why
+    downloads/ --matching--> authors --record_work--+
+    lists --saved_lists--> lines --listed_lateness--+--> SemesterRecords: the stored facts --+
+                             '--> Findings: what the lists leave open, in this command ------+--> standings.derive
+    course.toml --todays_rules---------------------------------------------------------------+
+
+Start with `semester.py`, which reads the course's files, and `standings.py`, which derives the grades. Each question
+has one owner: `matching` knows who is who, `newest_work` which submission counts, and `whose_work` for whom it counts.
 
 The roster lists the students and the teams. It gives each one a key that never changes, the roster key. A student's
 "work" in a part is either a submission or a refusal.

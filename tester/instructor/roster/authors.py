@@ -2,17 +2,16 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Sequence
+from collections.abc import Sequence
 from dataclasses import replace
 
-from labrpc.errors import UsageError
 from tester.course.submission.submission import Refusal
 from tester.course.submission.submission_names import alike
-from tester.instructor.roster.downloads.identity import CANVAS, Identity, identity_of
+from tester.instructor.roster.downloads.identity import Identity, identity_of
 from tester.instructor.roster.downloads.one_for_each_student import HandIn, one_of
 from tester.instructor.roster.matching import Matcher
-from tester.instructor.roster.roster import Roster, Student, Team
-from tester.instructor.roster.semester_records import SECOND
+from tester.instructor.roster.roster import Roster, Student
+from tester.instructor.roster.semester_records import SECOND, Unplaced
 from tester.instructor.roster.team_index import TeamIndex
 from tester.instructor.spreadsheets.safe_text import plain
 
@@ -20,28 +19,49 @@ from tester.instructor.spreadsheets.safe_text import plain
 def by_author(matcher: Matcher, download: Sequence[HandIn]) -> dict[str, HandIn]:
     """Maps each author's roster key to the author's submission. Unknown students are added to the roster.
 
-    If an author has several submissions, at most one is graded.
-
-    Raises:
-        UsageError: it is unclear which student a file belongs to, or a member of a team also handed in work alone.
+    If an author has several submissions, at most one is graded. A file whose author is unclear is not graded, and is
+    kept in `records.unplaced` until a later download settles it.
     """
+    index = TeamIndex(matcher.records.roster)
+    download = [_with_true_owner(hand_in, matcher.records.roster) for hand_in in download]
     identities = [identity_of(hand_in) for hand_in in download]
     namesakes = _Namesakes(matcher)
-    index = TeamIndex(matcher.records.roster)
     teams = [_team(matcher, index, identity) for identity in identities]
     alone = [identity for identity, team in zip(identities, teams, strict=True) if team is None]
     students = iter(matcher.record(alone, enrols=True))
     submissions: dict[str, list[HandIn]] = {}
     for hand_in, identity, team in zip(download, identities, teams, strict=True):
         author = team or next(students)
-        assert author is not None
-        namesakes.check_in_download(author, identity, hand_in.among)
+        _note_whether_placed(matcher, identity)
+        if author is None:
+            continue
         if team is None:
             namesakes.warn_if_graded_before(author, identity)
         file = hand_in.handed_in if team else hand_in.result.handed_in
         result = replace(hand_in.result, name=author.key, original=identity.name, handed_in=file)
         submissions.setdefault(author.key, []).append(replace(hand_in, result=result))
-    return _one_for_each_author(matcher, submissions)
+    chosen: dict[str, HandIn] = {}
+    for key, own in submissions.items():
+        chosen |= _choose_one(matcher.records.roster.students[key], own)
+    return chosen
+
+
+def _with_true_owner(hand_in: HandIn, roster: Roster) -> HandIn:
+    """Reads an ambiguous file name in the way that fits a known team."""
+    other = hand_in.owners[0].alternative if hand_in.owners else None
+    teams = (team for teams in roster.teams.values() for team in teams)
+    if other is not None and any(team.is_called(other.student, hand_in.handed_in) for team in teams):
+        return replace(hand_in, owners=(other,))
+    return hand_in
+
+
+def _note_whether_placed(matcher: Matcher, file: Identity) -> None:
+    unclear = matcher.unclear.pop(file, None)
+    for part in matcher.parts:
+        unplaced = matcher.records.unplaced.setdefault(part, {})
+        unplaced.pop(file.where, None)
+        if unclear is not None:
+            unplaced[file.where] = Unplaced([student.key for student in unclear.students], unclear.doubt)
 
 
 class _Namesakes:
@@ -53,19 +73,6 @@ class _Namesakes:
         self._earlier_keys = {*students}
         with_work = (who for who in students.values() if who.key in matcher.records.work)
         self._names_with_work = {alike(name) for who in with_work for name in who.names}
-        self._first_by_name: dict[str, tuple[Student, Identity]] = {}
-
-    def check_in_download(self, author: Student, identity: Identity, download_path: str) -> None:
-        """Raises `UsageError` if an earlier file has another author of this name, and nothing tells the two apart."""
-        other, twin = self._first_by_name.setdefault(identity.name, (author, identity))
-        if other is author or any(student.is_named or student.ids for student in (author, other)):
-            return
-        clash = plain(f"{download_path} has two students called {identity.name}: {twin.where} and {identity.where}")
-        how = (
-            "with --names FILE, a list with the columns name,student and, for each submission, a line such as "
-            f"`{plain(identity.where)},Ann Lee`"
-        )
-        raise UsageError(f"{clash}; tell them apart {how}")
 
     def warn_if_graded_before(self, author: Student, identity: Identity) -> None:
         """Warns if only its id makes `author` a new student. The two may be one team, whose sender has changed."""
@@ -78,24 +85,6 @@ class _Namesakes:
                     "members with --teams FILE"
                 )
             )
-
-
-def _one_for_each_author(matcher: Matcher, submissions: dict[str, list[HandIn]]) -> dict[str, HandIn]:
-    roster = matcher.records.roster
-    for part in matcher.parts:
-        _check_not_alone_and_in_team(roster, part, submissions)
-    chosen: dict[str, HandIn] = {}
-    for key, own in submissions.items():
-        chosen |= _choose_one(roster.students[key], own)
-    return chosen
-
-
-def _check_not_alone_and_in_team(roster: Roster, part: str, authors: Collection[str]) -> None:
-    for key, team in roster.teams_in(part).items():
-        if team.is_shared and key in authors and team.author in authors:
-            name = roster.students[key].name
-            both = plain(f"{name} would have 2 submissions, one alone and one with the team {team.name}")
-            raise UsageError(f"{both}; remove one of the submissions, or correct the team with --teams")
 
 
 def _team(matcher: Matcher, index: TeamIndex, identity: Identity) -> Student | None:
@@ -120,25 +109,7 @@ def _team(matcher: Matcher, index: TeamIndex, identity: Identity) -> Student | N
                     "members with --teams FILE"
                 )
             )
-        if _is_sent_by_stranger(identity, team, matcher.records.roster):
-            matcher.notes.append(
-                plain(
-                    f"{identity.where} was submitted with a Canvas ID that belongs to no member of the team "
-                    f"{team.name}; check your list of that team's members"
-                )
-            )
     return author
-
-
-def _is_sent_by_stranger(file: Identity, team: Team, roster: Roster) -> bool:
-    """Whether the Canvas IDs of all members of `team` are known, and the id in `file` is none of them."""
-    if not file.ids or not team.members:
-        return False
-    for key in team.members:
-        canvas_ids = [(kind, value) for kind, value in roster.students[key].ids if kind == CANVAS]
-        if not canvas_ids or file.ids[0] in canvas_ids:
-            return False
-    return True
 
 
 def _rank(hand_in: HandIn) -> int:

@@ -6,13 +6,10 @@ import json
 from collections.abc import Collection, Iterable, Sequence
 from pathlib import Path
 
-from tester.base.text import some
 from tester.course.grading.grades_database import Store
-from tester.course.grading.scores import SubmissionScore
 from tester.course.update.content_hash import content_hash
 from tester.engine.graded import all_tests
 from tester.engine.run_inputs import data_of_tests
-from tester.instructor.spreadsheets.safe_text import plain
 
 _FACT = "tests"
 """The name of the stored fact: {part: {a submission's digest: the version of the part's tests}}."""
@@ -26,23 +23,15 @@ def record_tests(store: Store, parts: Iterable[str], digests: Collection[str]) -
     store.set_fact(_FACT, json.dumps(versions))
 
 
-def outdated_results(store: Store, parts: Collection[str], scores: Collection[SubmissionScore]) -> list[str]:
-    """Returns a message for each of `parts` whose tests have changed since some of the `scores` were earned.
+def outdated_work(store: Store, parts: Collection[str]) -> set[tuple[str, str]]:
+    """Returns (part, digest) for each submission that was graded with other tests than one of `parts` has now.
 
     The course of these parts must be the current one. Older gradings have no version, so their tests never count as
     changed.
     """
-    versions, warnings = json.loads(store.fact(_FACT, "{}")), []
-    for part in (part for part in parts if part in versions):
-        now = _version(part)
-        works = ((score, scored.submission) for score in scores for scored in score.parts if scored.part == part)
-        outdated = (score for score, work in works if versions[part].get(work.digest, now) != now)
-        if names := [plain(score.original) for score in outdated]:
-            warnings.append(
-                f"the tests of {part}, or their data, have changed since the work of {some(names)} was graded, so "
-                f"these points come from the old tests"
-            )
-    return warnings
+    versions = json.loads(store.fact(_FACT, "{}"))
+    now = {part: _version(part) for part in parts if part in versions}
+    return {(part, digest) for part in now for digest, version in versions[part].items() if version != now[part]}
 
 
 def _version(part: str) -> Sequence[str]:

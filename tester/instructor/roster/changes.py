@@ -1,21 +1,19 @@
-"""Lists the points that have changed since they were last shown to the instructor.
+"""Tells the instructor which grades are withheld, and which points have changed since they were last shown.
 
-Each message names the student, the old and the new points, and the cause. The points that were last shown are stored in
-`SemesterRecords.shown`. So if a command changes points but is interrupted, the next command still lists the change.
+A message about a change names the student, the old and the new points, and the cause. The points that were last shown
+are stored in `SemesterRecords.shown`, so if a command is interrupted, the next one still lists its changes.
 """
 
 from __future__ import annotations
 
-from collections.abc import Collection
+from collections.abc import Collection, Iterable
 
-from tester.base.text import some
+from tester.course.grading.doubts import Doubt
 from tester.course.grading.scores import PartScore
-from tester.course.settings.course_rules import Rules
 from tester.course.settings.days_late import shown_days
 from tester.course.settings.rounding import shown
-from tester.course.submission.submission import Submission
-from tester.instructor.roster.points import Points
 from tester.instructor.roster.semester_records import SemesterRecords, Shown
+from tester.instructor.roster.standings import Points
 from tester.instructor.spreadsheets.safe_text import plain
 
 _DEDUCTION = "late deduction"
@@ -51,7 +49,7 @@ def _now_shown(points: Points, before: dict[str, dict[str, Shown]]) -> dict[str,
         for part in score.parts:
             if not part.is_graded or part.part in points.refused.get(key, {}):
                 continue
-            if not part.unresolved:
+            if not part.unresolved and not part.doubts:
                 found.setdefault(key, {})[part.part] = Shown(score.original, part.total, _causes(part))
             elif old := before.get(key, {}).get(part.part):
                 found.setdefault(key, {})[part.part] = old
@@ -67,23 +65,18 @@ def _change(old: Shown | None, new: Shown | None, *, is_refused: bool) -> str:
     return f"now no points instead of {old_points} ({why})"
 
 
-def days_that_stay(records: SemesterRecords, before: Rules, now: Rules) -> list[str]:
-    """Returns a warning for each part whose due date has moved while some students' days late stay the same.
+def withheld(points: Points, parts: Collection[str]) -> list[str]:
+    """Returns a line for each doubt in `parts`, with the names of the students whose grades it withholds."""
+    names_by_doubt: dict[tuple[str, Doubt], list[str]] = {}
+    for score in points.scores.values():
+        for part in (part for part in score.parts if part.part in parts):
+            for doubt in part.doubts:
+                names_by_doubt.setdefault((part.part, doubt), []).append(plain(score.original))
+    return [withheld_line(names, part, doubt) for (part, doubt), names in names_by_doubt.items()]
 
-    The days cannot be recomputed if a list gave only a number of days, and no hand-in time. `before` and `now` are the
-    course's old and new rules.
-    """
-    titles, warnings = records.roster.titles(), []
-    for part in (part for part in before.due if now.due_at(part) != before.due_at(part)):
-        work = (works.get(part) for works in records.work.values())
-        late = (entry for entry in work if isinstance(entry, Submission) and entry.days_late)
-        if names := [plain(titles[entry.name]) for entry in late if entry.arrival.due_then != now.due_at(part)]:
-            text = f"the due date of {part} has moved, but the late days of {some(names)}"
-            warnings.append(
-                f"{text} are unchanged, because their submission times are unknown; grade their work again with an "
-                "updated list in --submitted"
-            )
-    return warnings
+
+def withheld_line(names: Iterable[str], parts: str, doubt: Doubt) -> str:
+    return f"withheld: {'; '.join(names)} ({parts}): {plain(str(doubt))}"
 
 
 def _causes(part: PartScore) -> dict[str, str]:

@@ -11,21 +11,25 @@ from __future__ import annotations
 
 import functools
 import re
-from collections.abc import Collection, Sequence
+from collections.abc import Sequence
 from decimal import Decimal
+from fractions import Fraction
 from pathlib import Path
 
 from labrpc.errors import UsageError
 from tester.course.grading.allowances import Allowance
+from tester.course.grading.doubts import Doubt, Question
 from tester.course.settings.course_rules import Rules
 from tester.course.settings.rounding import shown
 from tester.instructor.roster.downloads.late_list import EXTENSION, extension_in
 from tester.instructor.roster.downloads.students_in_list import TEAM, WHO, name_in
-from tester.instructor.roster.matching import near
+from tester.instructor.roster.matching import Unclear
 from tester.instructor.roster.names_in_part import NamesInPart
+from tester.instructor.roster.saved_lists import newer_reading
 from tester.instructor.roster.semester_records import Exceptions, SemesterRecords
+from tester.instructor.roster.unknown_names import UnknownNames
 from tester.instructor.spreadsheets.safe_text import plain
-from tester.instructor.spreadsheets.spreadsheet import SheetRow, Table, read_table
+from tester.instructor.spreadsheets.spreadsheet import SheetRow, Table, list_bytes, parse_table
 from tester.parts import PARTS
 
 _FILES = ("exceptions.csv", "exceptions.xlsx")
@@ -35,22 +39,23 @@ _EFFECTS = (EXTENSION, "points", "adjustment")
 _COLUMNS = frozenset((*WHO, *TEAM, *_PART, *_EFFECTS, *_REASON))
 
 
-def apply_exceptions(
-    records: SemesterRecords, course_file: Path | None, rules: Rules, uploaded: Collection[str] = ()
-) -> list[str]:
-    """Replaces `records.exceptions` with the content of the exceptions file beside `course_file`. Returns warnings.
+def apply_exceptions(records: SemesterRecords, course_file: Path | None, rules: Rules, unknown: UnknownNames) -> None:
+    """Sets `records.exceptions` from the list beside `course_file`, or else from the last reading of that list.
 
-    If there is no such file, the stored exceptions stay. `uploaded` is as in `read_exceptions`.
+    Doubts and warnings are added to `unknown.findings`. Rows for other parts than those of `rules` are skipped.
+
+    Raises:
+        UsageError: the file cannot be read, or a line is invalid.
     """
     path = exceptions_beside(course_file)
-    if path is None:
-        kept = (
-            "there is no exceptions.csv beside the --course file, so the exceptions that `tester grade` last used "
-            "still apply"
+    records.exceptions_list = newer_reading(records.exceptions_list, [path], "the list") or records.exceptions_list
+    if path is None and course_file is not None and records.exceptions:
+        unknown.findings.notes.append(
+            f"there is no exceptions.csv beside {course_file}, so the exceptions that were last read still apply"
         )
-        return [kept] if records.exceptions else []
-    records.exceptions, warnings = read_exceptions(path, rules, records, uploaded)
-    return warnings
+    if (saved := records.exceptions_list) is not None:
+        path = path or Path(saved.place)
+        records.exceptions = _ExceptionsReader(records, rules, unknown).read(path, _table(path, saved.content))
 
 
 def exceptions_beside(course: Path | None) -> Path | None:
@@ -67,93 +72,85 @@ def exceptions_beside(course: Path | None) -> Path | None:
     return next(iter(found), None)
 
 
-def read_exceptions(
-    path: Path, rules: Rules, records: SemesterRecords, uploaded: Collection[str] = ()
-) -> tuple[Exceptions, list[str]]:
-    """Returns the exceptions for the parts of `rules`, and warnings. Rows for other parts are skipped.
-
-    Raises:
-        UsageError: the file cannot be read, a line is invalid, two lines contradict each other, or a line for one of
-            the `uploaded` parts applies to nobody. Until the upload, its student may just not have submitted yet.
-    """
-    exceptions, notes, unapplied = _read(path, _table(path), rules, records)
-    for part, why in unapplied:
-        if part in uploaded:
-            raise UsageError(f"{why}; correct or remove that line")
-    return exceptions, notes
-
-
 def extensions_in(path: Path, rules: Rules, part: str) -> list[Allowance]:
     """Returns the extension in each row for `part`, whomever it names. Raises `UsageError` if one is unreadable."""
-    rows = [row for row in _table(path).rows if row.cells.get(EXTENSION)]
+    rows = [row for row in _table(path, list_bytes(path, "the list")).rows if row.cells.get(EXTENSION)]
     extensions = [
         extension_in(row, [part], rules, is_known=lambda _: True) for row in rows if part in _parts_in(row, rules)
     ]
     return [Allowance(extension=days, until=until) for days, until in extensions]
 
 
-def _table(path: Path) -> Table:
+def _table(path: Path, data: bytes) -> Table:
     def is_header(columns: Sequence[str]) -> bool:
         return all(not {*columns}.isdisjoint(names) for names in ((*WHO, *TEAM), _PART, _EFFECTS))
 
-    return read_table(path, "the list", is_header, "name,part,extension,points,adjustment,reason")
+    return parse_table(path, data, is_header, "name,part,extension,points,adjustment,reason")
 
 
-def _read(
-    path: Path, table: Table, rules: Rules, records: SemesterRecords
-) -> tuple[Exceptions, list[str], list[tuple[str, str]]]:
-    """Returns the exceptions, the warnings, and (part, warning) for each line that applies to nobody."""
-    table.check_once(path, _COLUMNS)
-    notes = table.ignored(path, _COLUMNS.__contains__)
-    names_in = functools.cache(lambda part: NamesInPart(records, part))
-    counted, titles, teams_in = records.counted(), records.roster.titles(), functools.cache(records.roster.teams_in)
-    found: Exceptions = {}
-    unapplied = []
-    with_points = {
-        (key, part)
-        for row in table.rows
-        if row.cells.get("points")
-        for part in filter(rules.parts.__contains__, _parts_in(row, rules))
-        for key in names_in(part).meant_by(row)
-    }
-    for row in table.rows:
-        if not row.first(_EFFECTS):
-            notes.append(f"{row.where} has no effect: it has no extension, points or adjustment")
-            continue
-        for part in filter(rules.parts.__contains__, _parts_in(row, rules)):
-            meant = names_in(part).meant_by(row)
-            if not meant:
-                name = name_in(row)
-                why = (
-                    f"{row.where} has no effect: no submission or list of students has the name "
-                    f"{name}{near(name, titles.values())}"
-                )
-                notes.append(why)
-                unapplied.append((part, why))
-            for key in meant:
-                if part not in counted.get(key, {}):
-                    team, who = teams_in(part).get(key), plain(titles[key])
-                    if (
-                        team is not None
-                        and part in records.work.get(team.author, {})
-                        and (key, part) not in with_points
-                    ):
-                        why = (
-                            f"{row.where} has no effect: in {part}, {who} gets the points of the team "
-                            f"{plain(team.name)}; to change the whole team's points, write the team's name in this "
-                            "line; to change only this student's points, grade the part again with --teams"
-                        )
-                        notes.append(why)
-                        unapplied.append((part, why))
-                        continue
-                    if not row.cells.get(EXTENSION):
-                        notes.append(
-                            f"{row.where}: {who} has submitted nothing for {part}, and gets only the points that this "
-                            "line gives"
-                        )
-                allowed, stored = found.setdefault(key, {}), records.exceptions.get(key, {}).get(part, Allowance())
-                allowed[part] = _with_line(allowed.get(part, Allowance()), row, part, rules, stored)
-    return found, notes, unapplied
+class _ExceptionsReader:
+    def __init__(self, records: SemesterRecords, rules: Rules, unknown: UnknownNames) -> None:
+        self._records = records
+        self._rules = rules
+        self._unknown = unknown
+        self._findings = unknown.findings
+        self._names_in = functools.cache(lambda part: NamesInPart(records, part))
+        self._counted_in = functools.cache(records.whose_work)
+        self._granted: Exceptions = {}
+
+    def read(self, path: Path, table: Table) -> Exceptions:
+        table.check_once(path, _COLUMNS)
+        self._findings.notes += table.ignored(path, _COLUMNS.__contains__)
+        strays = []
+        # A member who gets points by hand has a row of their own, to which the member's other lines then apply.
+        for row in sorted(table.rows, key=lambda row: not row.cells.get("points")):
+            if not row.first(_EFFECTS):
+                self._findings.notes.append(f"{row.where} has no effect: it has no extension, points or adjustment")
+                continue
+            parts = filter(self._rules.parts.__contains__, _parts_in(row, self._rules))
+            strays += [(row, part) for part in parts if not self._apply(row, part)]
+        for row, part in strays:
+            self._unknown.add(row, part, [key for key in self._counted_in(part) if self._would_change(row, key, part)])
+        return self._granted
+
+    def _apply(self, row: SheetRow, part: str) -> bool:
+        """Grants what `row` says in `part`. Returns False if it names nobody."""
+        try:
+            keys = self._names_in(part).meant_by(row)
+        except Unclear as unclear:
+            self._findings.doubt((student.key for student in unclear.students), part, unclear.doubt)
+            return True
+        for key in keys:
+            before = self._granted.get(key, {}).get(part, Allowance())
+            stored = self._records.exceptions.get(key, {}).get(part, Allowance())
+            new = _allowance_in(row, part, self._rules, stored)
+            if doubt := _granted_twice(row, part, before, new) or self._is_for_team(row, key, part, before, new):
+                self._findings.doubt([key], part, doubt)
+            else:
+                self._granted.setdefault(key, {})[part] = _combined(before, new)
+        return bool(keys)
+
+    def _is_for_team(self, row: SheetRow, key: str, part: str, before: Allowance, new: Allowance) -> Doubt | None:
+        """Returns a doubt if the line is for a student who has no row of their own."""
+        counted = self._counted_in(part).get(key)
+        if counted is None or counted.row == key or before.points is not None or new.points is not None:
+            return None
+        return Doubt(
+            Question.EXCEPTION,
+            f"{row.where} is only for {name_in(row)}, but the team is graded like one student",
+            "write the team's name in that line, or grade the part again with --teams",
+        )
+
+    def _would_change(self, row: SheetRow, key: str, part: str) -> bool:
+        """Whether the grade of `key` would be different if `row` were meant for that student."""
+        granted = self._granted.get(key, {}).get(part, Allowance())
+        if row.cells.get("adjustment") or row.cells.get("points"):
+            return bool(row.cells.get("adjustment")) or granted.points is None
+        if granted.extension or granted.until or granted.points is not None:
+            return False
+        work, rules = self._counted_in(part)[key].work, self._rules
+        days_late = work.arrival.days_late(work.days_late, rules.due_at(part), rules.timezone)
+        return rules.late_of(part).taken(Fraction(1), days_late) > 0
 
 
 def _parts_in(row: SheetRow, rules: Rules) -> list[str]:
@@ -165,23 +162,24 @@ def _parts_in(row: SheetRow, rules: Rules) -> list[str]:
     return list(dict.fromkeys(parts))
 
 
-def _with_line(before: Allowance, row: SheetRow, part: str, rules: Rules, stored: Allowance) -> Allowance:
-    """Adds what `row` grants to the allowance `before` from earlier rows. `stored` is from the previous command."""
+def _allowance_in(row: SheetRow, part: str, rules: Rules, stored: Allowance) -> Allowance:
+    """Returns what `row` grants. `stored` is what its student had in the previous command."""
     extension, until = extension_in(row, [part], rules, is_known=lambda at: at == stored.until or stored.extension > 0)
     points = _points(row, "points")
     adjustment = _points(row, "adjustment")
-    reasons = before.reasons
-    if points is not None or adjustment is not None:
-        reasons = (*reasons, _reason_in(row))
+    reasons = () if points is None and adjustment is None else (_reason_in(row),)
     if points is not None:
         _check_range(row, points, part, rules)
-    _check_granted_once(row, part, before, Allowance(extension=extension, until=until, points=points))
+    return Allowance(extension, 0, points, adjustment or Decimal(0), reasons, until)
+
+
+def _combined(before: Allowance, new: Allowance) -> Allowance:
     return Allowance(
-        extension=extension or before.extension,
-        until=until or before.until,
-        points=before.points if points is None else points,
-        adjustment=before.adjustment + (adjustment or 0),
-        reasons=reasons,
+        extension=new.extension or before.extension,
+        until=new.until or before.until,
+        points=before.points if new.points is None else new.points,
+        adjustment=before.adjustment + new.adjustment,
+        reasons=(*before.reasons, *new.reasons),
     )
 
 
@@ -204,17 +202,16 @@ def _check_range(row: SheetRow, points: Decimal, part: str, rules: Rules) -> Non
         )
 
 
-def _check_granted_once(row: SheetRow, part: str, before: Allowance, new: Allowance) -> None:
-    """Raises `UsageError` if both allowances give an extension, or both set the points. Only adjustments add up."""
+def _granted_twice(row: SheetRow, part: str, before: Allowance, new: Allowance) -> Doubt | None:
+    """Returns a doubt if both allowances give an extension, or both set the points. Only adjustments add up."""
     if (new.extension or new.until) and (before.extension or before.until):
         what = "an extension"
     elif new.points is not None and before.points is not None:
         what = "points"
     else:
-        return
-    raise UsageError(
-        f"{row.where}: an earlier line already gives {name_in(row)} {what} for {part}; keep only one of the two lines"
-    )
+        return None
+    evidence = f"{row.where} and another line both give {name_in(row)} {what} for {part}"
+    return Doubt(Question.EXCEPTION, evidence, "keep only one of the two lines")
 
 
 def _points(row: SheetRow, column: str) -> Decimal | None:

@@ -7,19 +7,22 @@ The evidence is tried in this order:
 3. names, first exactly and then by similar spellings.
 
 Once one row has matched a student by id, a namesake's row in the same list cannot match that student. So namesakes with
-ids are told apart automatically. It is an error if a file name or a row fits two students, or contradicts a known id.
+ids are told apart automatically. A file name or a row that fits two students, or contradicts a known id, is unclear. It
+matches nobody, and puts the grades of those students in doubt.
 """
 
 from __future__ import annotations
 
+import contextlib
 import difflib
 import functools
 import re
 from collections import Counter, defaultdict
-from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
 
 from labrpc.errors import UsageError
+from tester.course.grading.doubts import Doubt, Question
 from tester.course.submission.submission_names import alike, readable
 from tester.instructor.platforms import github
 from tester.instructor.roster.downloads.identity import (
@@ -37,12 +40,24 @@ from tester.instructor.roster.semester_records import SemesterRecords
 from tester.instructor.spreadsheets.safe_text import plain
 
 
+class Unclear(UsageError):
+    """A file name or a row may refer to any of `students`, or to somebody else."""
+
+    def __init__(self, students: Iterable[Student], evidence: str, remedy: str) -> None:
+        self.students = [*students]
+        self.doubt = Doubt(Question.WHO, plain(evidence), plain(remedy))
+        super().__init__(str(self.doubt))
+
+
 class Matcher:
     """Matches file names and rows of lists with the students in `records.roster`. Warnings are collected in `notes`.
 
     Args:
         parts: the parts that the files and lists are about. Teams and Moodle's numbers differ from part to part.
         names: maps a file name, a name or an id to the student's name, as the `--names` file does.
+
+    Attributes:
+        unclear: the identities that have matched nobody because they are unclear.
     """
 
     def __init__(self, records: SemesterRecords, parts: Sequence[str], names: Mapping[str, str] | None = None) -> None:
@@ -50,6 +65,7 @@ class Matcher:
         self.parts = parts
         self.names = names or {}
         self.notes: list[str] = []
+        self.unclear: dict[Identity, Unclear] = {}
         self.refresh()
 
     def refresh(self) -> None:
@@ -81,10 +97,10 @@ class Matcher:
         """
         self.refresh()
         found = self.find(identities, among=among)
-        self._check_namesakes(identities, found)
+        self._set_namesakes_aside(identities, found)
         enrolled: dict[frozenset[Id] | str, Student] = {}
         for at, identity in enumerate(identities):
-            if found[at] is None and enrols and identity.name:
+            if found[at] is None and enrols and identity.name and identity not in self.unclear:
                 # A new student who occurs twice gets one entry, but namesakes with different ids get one each.
                 person = identity.marks or identity.name
                 if person not in enrolled:
@@ -101,7 +117,7 @@ class Matcher:
         return found
 
     def find(self, identities: Sequence[Identity], *, among: Collection[str] = ()) -> list[Student | None]:
-        """Returns the student for each identity, or None for an identity that fits nobody.
+        """Returns the student for each identity, or None for an identity that fits nobody or is unclear.
 
         All identities must come from one list or download.
 
@@ -109,8 +125,7 @@ class Matcher:
             among: the roster keys of the students to prefer if a name fits several.
 
         Raises:
-            UsageError: an identity fits two students, two different people fit one student, or an id contradicts the
-                roster.
+            UsageError: a student's name in the `--names` file fits several students.
         """
         found = [self._by_names_list(identity, identity.aliases) for identity in identities]
         taken = {student: identity for student, identity in zip(found, identities, strict=True) if student}
@@ -125,6 +140,7 @@ class Matcher:
         for student, identity in list(taken.items()):
             self._join_work(student, identity, taken)
         joined = self._join_names(taken)
+        self._forget_unclear(identities, found)
         return [student and joined.get(student, student) for student in found]
 
     def called(self, name: str, holders: Collection[Student]) -> Student | None:
@@ -165,16 +181,25 @@ class Matcher:
         """
         matched: dict[Student, Identity] = {}
         for at, identity in enumerate(identities):
-            if found[at] is not None:
+            if found[at] is not None or identity in self.unclear:
                 continue
-            student = match(identity)
-            if student is None:
-                continue
-            found[at] = student
-            first = matched.setdefault(student, identity)
-            if _differ(first, identity):
-                raise self._both_match(identity, first, student)
-        return matched
+            with self._unless_unclear(identity):
+                found[at] = match(identity)
+            if (student := found[at]) and _differ(first := matched.setdefault(student, identity), identity):
+                self._set_both_aside(identity, first, student)
+        self._forget_unclear(identities, found)
+        return {student: identity for student, identity in matched.items() if identity not in self.unclear}
+
+    @contextlib.contextmanager
+    def _unless_unclear(self, identity: Identity) -> Iterator[None]:
+        try:
+            yield
+        except Unclear as unclear:
+            self.unclear[identity] = unclear
+
+    def _forget_unclear(self, identities: Sequence[Identity], found: list[Student | None]) -> None:
+        if self.unclear:
+            found[:] = [None if who in self.unclear else own for who, own in zip(identities, found, strict=True)]
 
     # -------------------------------------------------------------- matching by the --names file
 
@@ -216,9 +241,8 @@ class Matcher:
         holders = self._narrow_shared_id(holders)
         student = self._one(holders, identity)
         if student is not None and _conflict(identity.ids, student.ids) == CANVAS:
-            raise self._unclear(
-                identity, f"matches the known student {self._title(student)}, but has a different Canvas ID"
-            )
+            what = f"matches the known student {self._title(student)}, but has a different Canvas ID"
+            raise self._unclear(identity, [student], what)
         return student
 
     def _merge_revealed(self, holders: list[Student]) -> list[Student]:
@@ -332,7 +356,8 @@ class Matcher:
             return None
         fitting = [student for student in possible if not _conflict(identity.marks, self._marks_of(student))]
         if not fitting:  # the ids differ, so this is either a namesake or the same student with a new id
-            raise self._unclear(identity, f"may be {self._title(possible[0])} or another student with that name")
+            what = f"may be {self._title(possible[0])} or another student with that name"
+            raise self._unclear(identity, possible, what)
         most = max(counts[student] for student in fitting)
         best = [student for student in fitting if counts[student] == most]
         return self._one(_preferred(best, identity, among), identity)
@@ -373,12 +398,11 @@ class Matcher:
         for student, row in taken.items():
             if student.names or not self._is_in_roster(student):
                 continue
-            named = self._one(self._closest(row, lambda other: not other.ids and other not in taken), row)
-            if named is None:
-                continue
-            first = nameless_of.setdefault(named, student)
-            if first is not student:
-                raise self._both_match(row, taken[first], named)
+            with self._unless_unclear(row):
+                named = self._one(self._closest(row, lambda other: not other.ids and other not in taken), row)
+                if named is not None and (first := nameless_of.setdefault(named, student)) is not student:
+                    self._set_both_aside(row, taken[first], named)
+        nameless_of = {named: student for named, student in nameless_of.items() if taken[student] not in self.unclear}
         for named, nameless in nameless_of.items():
             self.records.merge(nameless, named)
         return {nameless: named for named, nameless in nameless_of.items()}
@@ -442,36 +466,38 @@ class Matcher:
                 free.append(mark)
         return tuple(free)
 
-    # -------------------------------------------------------------- errors
+    # -------------------------------------------------------------- what is unclear
 
-    def _check_namesakes(self, identities: Sequence[Identity], found: Sequence[Student | None]) -> None:
-        """Raises `UsageError` if a list shows that a roster entry may mix the work of two students with the same name.
+    def _set_namesakes_aside(self, identities: Sequence[Identity], found: list[Student | None]) -> None:
+        """Marks the rows as unclear which show that a roster entry may mix the work of two students of one name.
 
         That can happen if several files were matched to the entry by name alone, before the namesake was known.
         """
         pairs = [(row, student) for row, student in zip(identities, found, strict=True) if not row.is_file]
-        new_names = {row.name for row, student in pairs if student is None and row.marks}
+        newcomers = {row.name: row for row, student in pairs if student is None and row.marks}
         for row, student in pairs:
-            if student is not None and row.name in new_names:
-                self._check_one_author(student, row)
+            if student is not None and row.name in newcomers and (unclear := self._about_authors(student, row)):
+                self.unclear[row] = self.unclear[newcomers[row.name]] = unclear
+        self._forget_unclear(identities, found)
 
-    def _check_one_author(self, student: Student, row: Identity) -> None:
-        """Raises `UsageError` if `student` has several files, and only the name in `row` connects them."""
+    def _about_authors(self, student: Student, row: Identity) -> Unclear | None:
+        """Returns what is unclear if `student` has several files, and only the name in `row` connects them."""
         if student.ids or student.is_named or row.name not in student.names:
-            return
+            return None
         files = {work.handed_in for work in self.records.work.get(student.key, {}).values() if work.handed_in}
         if len(files) <= 1:
-            return
-        clash = f"two students are called {row.name}, so {' and '.join(sorted(files))} may have different authors"
-        how = (
-            "with --names FILE, a list with the columns name,student and, for each file, a line such as "
-            f"`{min(files)},Ann Lee`"
+            return None
+        return Unclear(
+            [student],
+            f"{row.where}: two students are called {row.name}, so {' and '.join(sorted(files))} may have different "
+            "authors",
+            "say who submitted each file with --names FILE, a list with the columns name,student and, for each file, a "
+            f"line such as `{min(files)},Ann Lee`",
         )
-        raise UsageError(plain(f"{row.where}: {clash}; say who submitted each file {how}"))
 
     def _one(self, students: Collection[Student], identity: Identity) -> Student | None:
         if len(students) > 1:
-            raise self._unclear(identity, f"may be {' or '.join(sorted(map(self._title, students)))}")
+            raise self._unclear(identity, students, f"may be {' or '.join(sorted(map(self._title, students)))}")
         return next(iter(students), None)
 
     def _title(self, student: Student) -> str:
@@ -483,10 +509,11 @@ class Matcher:
             return f"{title} [{details[0]}]"
         return title
 
-    def _both_match(self, identity: Identity, other: Identity, student: Student) -> UsageError:
-        return self._unclear(identity, f"and {_described(other)} both match the known student {self._title(student)}")
+    def _set_both_aside(self, identity: Identity, other: Identity, student: Student) -> None:
+        what = f"and {_described(other)} both match the known student {self._title(student)}"
+        self.unclear[identity] = self.unclear[other] = self._unclear(identity, [student], what)
 
-    def _unclear(self, identity: Identity, what: str) -> UsageError:
+    def _unclear(self, identity: Identity, students: Iterable[Student], what: str) -> Unclear:
         """Returns the error that `identity` is ambiguous. `what` continues a sentence that begins with the name."""
         if identity.is_file or identity.marks:
             how = (
@@ -496,15 +523,20 @@ class Matcher:
             )
         else:  # the row has only a name, so no line of `--names` could single it out
             how = "identify the student by the exact name, an e-mail address, an ID or the name of the submitted file"
-        return UsageError(plain(f"{identity.where}: {_described(identity)} {what}; {how}"))
+        return Unclear(students, f"{identity.where}: {_described(identity)} {what}", how)
 
 
 def near(name: str, names: Iterable[str]) -> str:
     """Returns " (did you mean X?)" with the most similar of `names`, or "" if none is similar."""
+    found = similar_names(name, names)
+    return f" (did you mean {plain(found[0])}?)" if found else ""
+
+
+def similar_names(name: str, names: Iterable[str]) -> list[str]:
+    """Returns the few of `names` of which `name` may be a misspelling, beginning with the most similar."""
     known = {alike(other): other for other in names}
     first_name_first = " ".join(reversed(name.split(",")))
-    found = difflib.get_close_matches(alike(first_name_first), known, 1)
-    return f" (did you mean {plain(known[found[0]])}?)" if found else ""
+    return [known[match] for match in difflib.get_close_matches(alike(first_name_first), known)]
 
 
 def _comparable(mark: Id) -> Id:

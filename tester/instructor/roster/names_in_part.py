@@ -66,12 +66,18 @@ class NamesInPart:
 
         A row may name a team, or a team's file. The result is then the keys of the members, or the team's own key if
         the team is graded like one student.
+
+        Raises:
+            Unclear: the row fits several students.
         """
         keys, name, identity = self._keys, name_in(row), identity_in(row)
         team = keys["team", team_spelling(name)] or keys["Canvas's team", team_spelling(name, is_canvas=True)]
         if holders := ([] if identity.marks else team or keys["team's work", name]) or keys["file", name]:
             return holders
-        [student] = self._matcher.find([identity if identity.name else Identity(name, row.where, (name,))])
+        identity = identity if identity.name else Identity(name, row.where, (name,))
+        [student] = self._matcher.find([identity])
+        if identity in self._matcher.unclear:
+            raise self._matcher.unclear[identity]
         if student is not None:
             return [student.key]
         alone = keys["owner", alike(name)] or keys["after a dash", alike(name)]

@@ -1,155 +1,198 @@
-"""Stores the submissions of a download in the records, and decides what becomes of the work that is stored already."""
+"""Adds the submissions of a download to the records, each with the evidence of how it came.
 
-from __future__ import annotations
+Nothing is overwritten: `newest_work` decides which of an author's submissions counts. Only `discard_others` deletes.
+"""
 
-from collections.abc import Mapping, Sequence
-from dataclasses import replace
+from collections.abc import Callable, Collection, Mapping
+from dataclasses import dataclass, replace
 
 from msgspec import structs
 
-from labrpc.errors import UsageError
-from tester.base.text import some
+from tester.course.settings.arrival import Arrival
 from tester.course.settings.course_rules import Rules
-from tester.course.settings.days_late import shown_days
-from tester.course.submission.read_submission import differing_files
+from tester.course.submission.given_files import own_files
+from tester.course.submission.read_submission import digest_of
+from tester.course.submission.receipt import Receipt
 from tester.course.submission.submission import Refusal, Submission
-from tester.instructor.platforms import canvas
-from tester.instructor.roster.class_input import ClassInput
+from tester.instructor.platforms.owner import Owner
+from tester.instructor.roster.downloads.identity import owner_of
 from tester.instructor.roster.downloads.one_for_each_student import HandIn
-from tester.instructor.roster.lateness import ON_TIME, HandInTime, Times, is_reopened
-from tester.instructor.roster.repairs import Repairs
+from tester.instructor.roster.newest_work import Work
 from tester.instructor.roster.roster import Roster
-from tester.instructor.roster.semester_records import SECOND, SemesterRecords, Work
-from tester.instructor.spreadsheets.safe_text import plain
+from tester.instructor.roster.semester_records import SECOND, SemesterRecords
+
+_BEFORE_ALL_GRADINGS = -1
 
 
-def keep_over_drafts(
-    records: SemesterRecords, parts: Sequence[str], download: dict[str, HandIn], times: Times
-) -> list[str]:
-    """Changes `download` and `times` in place: a draft does not displace work that its student has handed in.
+@dataclass(frozen=True)
+class Delivery:
+    """Records what one run of `tester grade` was given for the parts of `rules`.
 
-    Returns a warning that names the students whose drafts have other files than that work.
+    Attributes:
+        earns_nothing: takes a stored submission and a part, and returns whether it has 0 points there.
+        is_single: whether the command line gives only one path to grade.
+        late_list: the name of the list of late work, or "".
+        is_timed_by_commit: whether a repository was submitted at the time of its commit.
     """
-    names = []
-    for key, hand_in in download.items():
-        works = records.work.get(key, {})
-        stored = works.get(parts[0])
-        if not isinstance(stored, Submission) or not _is_draft_over(stored, hand_in.result, times[key]):
-            continue
-        # A download has one submission for all parts, so the stored work can replace it only if all parts share it.
-        if not all(_has_same_files(works.get(part), stored) for part in parts):
-            continue
-        download[key] = replace(hand_in, result=stored)
-        times[key] = None  # the stored time stays
-        if not _has_same_files(stored, hand_in.result):
-            names.append(plain(records.roster.titles()[key]))
-    if not names:
-        return []
-    return [
-        f"the earlier work of {some(names)} still counts, because the new work is only a draft; to grade the draft "
-        "instead, choose 'Submit for grading' in Moodle, and download again"
-    ]
 
+    records: SemesterRecords
+    rules: Rules
+    earns_nothing: Callable[[Submission, str], bool]
+    is_single: bool
+    late_list: str
+    is_timed_by_commit: bool
 
-def _is_draft_over(stored: Submission, new: Work, time: HandInTime | None) -> bool:
-    """Whether `new`, which arrived at `time`, is only a draft, while `stored` was really handed in."""
-    if time is None or not time.arrival.is_draft or stored.arrival.is_draft:
-        return False
-    # An older grading may hold this very draft, without the mark of a draft.
-    is_this_draft = _has_same_files(stored, new) and stored.arrival.at == time.arrival.at
-    return not is_this_draft
+    def record(self, download: Mapping[str, HandIn]) -> None:
+        """Records the submissions in `download`, whose keys are the authors' roster keys."""
+        records = self.records
+        extras = [key for key in records.work if SECOND in key and key.partition(SECOND)[0] in download]
+        _drop_authors(records, extras, self.rules.parts)
+        for part in self.rules.parts:
+            _drop_copies_of_teams_work(records, download, part)
+            due_dates = records.dates.setdefault(part, [])
+            if (due := self.rules.due_at(part)) is not None and due not in due_dates:
+                due_dates.append(due)
+            for key, hand_in in download.items():
+                records.put_all(key, part, self._with(hand_in, key, part))
 
+    def _with(self, hand_in: HandIn, key: str, part: str) -> list[Work]:
+        """Returns the author's submissions, including `hand_in`."""
+        hand_ins = self.records.hand_ins_of(key, part)
+        counted = self.records.work.get(key, {}).get(part)
+        known = stored_as(hand_in, hand_ins)
+        if known is None or counted is None:
+            return [*hand_ins, self._with_source(self._first_seen(hand_in, key, part, counted), hand_in)]
+        is_chosen = self.is_single and not hand_in.among
+        if not is_chosen and self._is_corrected(known, counted, part):
+            return hand_ins
+        work = self._with_source(self._seen_again(hand_in, known, is_chosen=is_chosen), hand_in)
+        # A repair has the name of its upload, which changes if the course system reveals an anonymous author.
+        others = [
+            replace(other, handed_in=work.handed_in) if other.handed_in == known.handed_in else other
+            for other in hand_ins
+            if other is not known
+        ]
+        return [*others, work]
 
-def _has_same_files(stored: Work | None, new: Work) -> bool:
-    return isinstance(stored, Submission) and stored.digest == getattr(new, "digest", "")  # a refusal has no digest
+    def _is_corrected(self, known: Work, counted: Work, part: str) -> bool:
+        """Whether `known` is worthless and has been replaced, so that an old download must not bring it back."""
+        is_replaced = counted.receipt.first_grading > known.receipt.first_grading
+        return is_replaced and (isinstance(known, Refusal) or self.earns_nothing(known, part))
 
+    def _first_seen(self, hand_in: HandIn, key: str, part: str, counted: Work | None) -> Work:
+        grading, saved, owner = self.records.gradings, hand_in.saved_at, _owner(hand_in)
+        receipt = Receipt(grading, grading, 0, saved, saved, owner.upload, owner.is_late, is_untimed=True)
+        if counted is None:
+            return replace(hand_in.result, receipt=receipt)
+        is_given_alone = not hand_in.among and (self.is_single or not hand_in.owners)
+        if not is_given_alone and not _lacks_system_name(hand_in, counted):
+            if was_repaired(hand_in, self.records, key, part):
+                receipt = structs.replace(receipt, first_grading=_BEFORE_ALL_GRADINGS)
+            return replace(hand_in.result, receipt=receipt)
+        is_upload_again = owner.upload is not None and owner.upload == counted.receipt.upload
+        if hand_in.owners and not is_upload_again:  # an upload has a time of its own
+            return replace(hand_in.result, receipt=structs.replace(receipt, chosen_in=grading))
+        return self._as_repair(hand_in, counted)
 
-def record_work(
-    records: SemesterRecords,
-    download: Mapping[str, HandIn],
-    times: Times,
-    request: ClassInput,
-    rules: Rules,
-    repairs: Repairs,
-) -> list[str]:
-    """Stores the submissions of `download` in `records`.
-
-    Returns a warning for each stored submission that is replaced, since the replacement may be an older version.
-
-    Raises:
-        UsageError: a submission is known not to be newer than the one that it would replace.
-    """
-    # With --only, the user asks to discard what is stored. With --at-deadline, an earlier commit may be the right one.
-    if not request.only and not request.at_deadline:
-        _check_nothing_older(records, download, times, rules.parts, repairs)
-    before = records.counted()
-    titles = records.roster.titles()
-    _drop_work(records, _obsolete_keys(records, download, times, only=request.only), rules.parts)
-    for part in rules.parts:
-        _drop_superseded_by_teams(records, download, part)
-        due = rules.due_at(part)
-        due_dates = records.dates.setdefault(part, [])
-        if due is not None and due not in due_dates:
-            due_dates.append(due)
-        for key, hand_in in download.items():
-            work = _timed(hand_in.result, times[key], records.work.get(key, {}).get(part), due, due_dates)
-            records.put(key, repairs.record(key, part, hand_in, work, is_timed=request.is_timed), [part])
-            records.contested.pop((key, part), None)  # the new submission settles which of two earlier ones counts
-    records.check_uncontested()
-    return _replacements(before, records.counted(), titles, rules, is_dry_run=request.dry_run)
-
-
-def _check_nothing_older(
-    records: SemesterRecords, download: Mapping[str, HandIn], times: Times, parts: Sequence[str], repairs: Repairs
-) -> None:
-    older_keys = [
-        key
-        for key, hand_in in download.items()
-        if any(_is_older(hand_in, times[key], records.work.get(key, {}).get(part), repairs) for part in parts)
-    ]
-    if older_keys:
-        titles = records.roster.titles()
-        raise UsageError(
-            f"this download would replace the graded work of {some([plain(titles[key]) for key in older_keys])} by "
-            "other files that were not submitted later; download the submissions and the list of late work again; to "
-            "replace the graded work anyway, grade each of these submissions on its own, or add --only"
+    def _as_repair(self, hand_in: HandIn, upload: Work) -> Work:
+        """Returns the instructor's copy with the time of the `upload`, and with the name that its report needs."""
+        grading = self.records.gradings
+        receipt = structs.replace(
+            upload.receipt, first_grading=grading, last_grading=grading, chosen_in=grading, last_saved=hand_in.saved_at
         )
+        return _in_place_of(upload, hand_in, receipt)
+
+    def _seen_again(self, hand_in: HandIn, known: Work, *, is_chosen: bool) -> Work:
+        grading = self.records.gradings
+        receipt = structs.replace(known.receipt, last_grading=grading)
+        if is_chosen:
+            receipt = structs.replace(receipt, chosen_in=grading)
+        if hand_in.saved_at >= receipt.last_saved:  # an older copy of the download says nothing new
+            receipt = structs.replace(receipt, last_saved=hand_in.saved_at)
+            if _owner(hand_in).is_late is not None:
+                receipt = structs.replace(receipt, is_marked_late=_owner(hand_in).is_late)
+        return _in_place_of(known, hand_in, receipt)
+
+    def _with_source(self, work: Work, hand_in: HandIn) -> Work:
+        """Returns `work` with the time of its commit, or with the name of the list that is to give its time."""
+        if self.is_timed_by_commit and hand_in.committed_at is not None:
+            receipt = structs.replace(work.receipt, is_untimed=False, is_timed_by_commit=True, late_list="")
+            return replace(work, arrival=Arrival(hand_in.committed_at), days_late=0.0, receipt=receipt)
+        is_repair = work.receipt.chosen_in == self.records.gradings and not hand_in.owners
+        if not self.late_list or (is_repair and not work.receipt.is_untimed and not work.receipt.is_timed_by_commit):
+            return work
+        receipt = structs.replace(work.receipt, late_list=self.late_list)
+        if receipt.is_timed_by_commit:
+            receipt = structs.replace(receipt, is_timed_by_commit=False, is_untimed=True)
+            return replace(work, arrival=Arrival(), receipt=receipt)
+        return replace(work, receipt=receipt)
 
 
-def _is_older(hand_in: HandIn, time: HandInTime | None, stored: Work | None, repairs: Repairs) -> bool:
-    """Whether `hand_in` has other files than `stored`, but was not submitted later. A repair is never older."""
-    if stored is None or repairs.is_by_hand(hand_in, stored) or _is_same_upload(stored, hand_in.result):
-        return False
-    at = time.arrival.at if time else None
-    if at is None or stored.arrival.at is None:
-        return canvas.is_earlier_file(hand_in.handed_in, stored.handed_in)
-    if at == stored.arrival.at:
-        # Either the download or the list is out of date, unless a refused upload was corrected or is read differently.
-        return isinstance(stored, Submission) and isinstance(hand_in.result, Submission)
-    return at < stored.arrival.at
+def _in_place_of(stored: Work, hand_in: HandIn, receipt: Receipt) -> Work:
+    """Returns the files of `hand_in` with the time of the `stored` work."""
+    name = stored.handed_in if _lacks_system_name(hand_in, stored) else hand_in.result.handed_in
+    return replace(hand_in.result, handed_in=name, arrival=stored.arrival, days_late=stored.days_late, receipt=receipt)
 
 
-def _is_same_upload(stored: Work, new: Work) -> bool:
-    if isinstance(stored, Submission) and isinstance(new, Submission):
-        return not differing_files(stored, new)
-    return isinstance(stored, Refusal) and isinstance(new, Refusal) and stored.content == new.content
+def _owner(hand_in: HandIn) -> Owner:
+    return hand_in.owners[0] if hand_in.owners else Owner("", "")
 
 
-def _obsolete_keys(records: SemesterRecords, download: Mapping[str, HandIn], times: Times, *, only: bool) -> list[str]:
-    """Returns the keys of the stored work that is not in `download`, and that no longer counts in the current parts."""
-    keys = []
-    for key in records.work:
-        if key in download:
-            continue
-        # A reopened attempt has no files, so the student's absence from the download does not withdraw the work.
-        is_left_out = only and not is_reopened(times, key)
-        is_former_extra_submission = key.partition(SECOND)[0] in download
-        if is_left_out or is_former_extra_submission:
-            keys.append(key)
-    return keys
+def _lacks_system_name(hand_in: HandIn, stored: Work) -> bool:
+    """Whether a course system has named the file of `stored`, but not that of `hand_in`."""
+    return not hand_in.owners and bool(owner_of(stored.handed_in).system)
 
 
-def _drop_work(records: SemesterRecords, keys: Sequence[str], parts: Sequence[str]) -> None:
+# ------------------------------------------------------------------ recognising an upload
+
+
+def stored_as(hand_in: HandIn, hand_ins: Collection[Work]) -> Work | None:
+    """Returns the one of `hand_ins` that is the same upload as `hand_in`, if there is one."""
+    if not hand_ins:
+        return None
+    fingerprints, upload = _fingerprints(hand_in.result), _owner(hand_in).upload
+    with_upload = (work for work in hand_ins if upload in (None, work.receipt.upload))
+    return next((work for work in with_upload if _fingerprints(work)[0] in fingerprints), None)
+
+
+def was_repaired(hand_in: HandIn, records: SemesterRecords, key: str, part: str) -> bool:
+    """Whether a grading of format 3 has replaced this upload of the author `key` by a repair."""
+    repaired = records.replaced.get(key, {}).get(part)
+    return bool(repaired and {*repaired}.intersection(_fingerprints(hand_in.result)))
+
+
+def _fingerprints(work: Work) -> list[str]:
+    """Returns the texts by which an upload is recognised. The first is that of `work` as it is stored now.
+
+    Older gradings have no hash for a refusal, and have refused untidy work.
+    """
+    as_refusal = [text for text in (work.content, f"refused {work.handed_in}") if text]
+    if isinstance(work, Refusal):
+        return as_refusal
+    return [digest_of(own_files(work.files)), *(as_refusal if work.found_in else ())]
+
+
+# ------------------------------------------------------------------ deleting
+
+
+def discard_others(records: SemesterRecords, download: Mapping[str, HandIn], part: str) -> None:
+    """Deletes the other submissions of the authors in `download`, so that even older files count.
+
+    What the instructor has graded on its own stays. So does all work of an author whose download is only a draft.
+    """
+    for key, hand_in in download.items():
+        hand_ins = records.hand_ins_of(key, part)
+        given = stored_as(hand_in, hand_ins)
+        if given is not None and given.receipt.last_grading == records.gradings and not given.arrival.is_draft:
+            records.put_all(key, part, [work for work in hand_ins if work is given or work.receipt.chosen_in])
+
+
+def discard_authors(records: SemesterRecords, kept: Collection[str], part: str) -> None:
+    """Deletes the work in `part` of all authors but those with the roster keys `kept`."""
+    _drop_authors(records, [key for key in records.work if key not in kept], [part])
+
+
+def _drop_authors(records: SemesterRecords, keys: Collection[str], parts: Collection[str]) -> None:
     """Drops the work of `keys` in `parts`. A student who was known only from that work leaves the roster."""
     roster = records.roster
     needed = _needed_without_work(roster)
@@ -167,71 +210,14 @@ def _needed_without_work(roster: Roster) -> set[str]:
     return needed
 
 
-def _drop_superseded_by_teams(records: SemesterRecords, download: Mapping[str, HandIn], part: str) -> None:
-    """Drops the stored work in `part` that would count instead of, or beside, a team's submission in `download`."""
-    superseded: set[str] = set()
-    files = set()
-    for team in records.roster.teams.get(part, ()):
-        if team.author in download:
-            files.add(download[team.author].handed_in)
-            if team.is_shared:  # a member's own work would take precedence over the team's
-                superseded.update(team.members)
-    # A grading of format 2 has a copy of the team's file for each member.
-    superseded |= {key for key, works in records.work.items() if part in works and works[part].handed_in in files}
-    for key in superseded - download.keys():
-        records.drop(key, [part])
+def _drop_copies_of_teams_work(records: SemesterRecords, download: Mapping[str, HandIn], part: str) -> None:
+    """Drops the work that is stored for somebody else under the name of a team's file in `download`.
 
-
-def _timed(
-    work: Work, time: HandInTime | None, stored: Work | None, due: float | None, former: Sequence[float]
-) -> Work:
-    """Returns `work` with its hand-in time set from `time`, or from the `stored` work if `time` is None.
-
-    If the same files are already stored with the same time, their stored arrival is reused. It remembers the due date
-    that applied when the time was first recorded.
-
-    Args:
-        stored: the student's stored work for the part, or None if there is none.
-        due: the part's current due date, in seconds since 1970.
-        former: all due dates that the part has been graded with.
+    The file may have been taken for one student's. A grading of format 2 has a copy for each member.
     """
-    if time is None:
-        if stored is not None:
-            return replace(work, arrival=stored.arrival, days_late=stored.days_late)
-        time = ON_TIME
-    if stored is not None and _has_same_files(stored, work):
-        arrival = structs.replace(stored.arrival, is_draft=time.arrival.is_draft)
-        as_listed = structs.replace(arrival, due_then=None)  # an arrival gets `due_then` only when it is stored
-        if time == HandInTime(as_listed, stored.days_late):
-            return replace(work, arrival=arrival, days_late=stored.days_late)
-    return replace(work, arrival=time.arrival.stored_under(due, former), days_late=time.days_late)
-
-
-def _replacements(
-    before: Mapping[str, Mapping[str, Work]],
-    after: Mapping[str, Mapping[str, Work]],
-    titles: Mapping[str, str],
-    rules: Rules,
-    *,
-    is_dry_run: bool,
-) -> list[str]:
-    """Returns a warning for each submission that counted `before`, and has other files or lateness `after`.
-
-    The parts in which a student has the same change share one warning.
-    """
-    verb = "would replace" if is_dry_run else "replaces"
-    parts_by_change: dict[tuple[str, str], list[str]] = {}
-    for key, works in after.items():
-        for part in works.keys() & before.get(key, {}).keys() & {*rules.parts}:
-            new = _version(works[part], rules)
-            old = _version(before[key][part], rules)
-            if new != old and isinstance(before[key][part], Submission):
-                parts_by_change.setdefault((plain(titles[key]), f"{new} {verb} {old}"), []).append(part)
-    return [f"{name}, {', '.join(sorted(parts))}: {change}" for (name, change), parts in parts_by_change.items()]
-
-
-def _version(work: Work, rules: Rules) -> str:
-    if isinstance(work, Refusal):
-        return "a refused submission"
-    days = work.arrival.days_late(work.days_late, rules.due_at(work.parts[0]), rules.timezone)
-    return f"submission {work.digest[:8]} ({shown_days(days)} late)"
+    teams = records.roster.teams.get(part, ())
+    files = {download[team.author].handed_in for team in teams if team.author in download}
+    holders = [key for key, by_part in records.work.items() if part in by_part and by_part[part].handed_in in files]
+    for key in holders:
+        if key not in download:
+            records.drop(key, [part])

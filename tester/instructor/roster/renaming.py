@@ -18,8 +18,9 @@ from tester.course.submission.folders_and_archives import plain_name
 from tester.course.submission.submission_names import alike
 from tester.instructor.roster.downloads.identity import owner_of
 from tester.instructor.roster.matching import Matcher
+from tester.instructor.roster.newest_work import Work
 from tester.instructor.roster.roster import Student
-from tester.instructor.roster.semester_records import SemesterRecords, Work
+from tester.instructor.roster.semester_records import SemesterRecords
 from tester.instructor.spreadsheets.safe_text import plain
 
 

@@ -1,4 +1,4 @@
-"""Holds what is stored about a semester, except the results of runs. Each command computes the points from it."""
+"""Holds the facts of a semester, except the results of runs. Each command derives the points from them."""
 
 from __future__ import annotations
 
@@ -6,21 +6,22 @@ import json
 from collections.abc import Iterable
 from dataclasses import dataclass, field, replace
 from decimal import Decimal
+from typing import get_type_hints
 
 import msgspec
 
-from labrpc.errors import UsageError
 from tester.base.garbage_collection import collection_paused
 from tester.course.grading.allowances import Allowance
+from tester.course.grading.doubts import Doubt
 from tester.course.grading.grades_database import Store
 from tester.course.grading.scores import Scale
 from tester.course.settings.course_rules import Rules
-from tester.course.submission.submission import Refusal, Submission
 from tester.instructor.roster.downloads.identity import Identity
+from tester.instructor.roster.newest_work import Work, newest
 from tester.instructor.roster.roster import Roster, Student
-from tester.instructor.spreadsheets.safe_text import plain
+from tester.instructor.roster.saved_lists import SavedList
+from tester.instructor.roster.whose_work import Counted, whose_work
 
-Work = Submission | Refusal
 Exceptions = dict[str, dict[str, Allowance]]
 """The extensions and points that the instructor has granted, by roster key and then by part."""
 
@@ -44,69 +45,99 @@ class Shown(msgspec.Struct, frozen=True):
     causes: dict[str, str]
 
 
+class Unplaced(msgspec.Struct, frozen=True):
+    """A file of a download that was not graded, because it may be the work of any of the students with these `keys`."""
+
+    keys: list[str]
+    doubt: Doubt
+
+
 @dataclass
 class SemesterRecords:
-    """The stored state of a semester.
+    """The stored facts of a semester.
 
-    `work`, `exceptions`, `shown` and `replaced` are indexed by roster key, then by part.
+    `hand_ins`, `work`, `exceptions`, `shown` and `replaced` are indexed by roster key, then by part.
 
     Attributes:
-        replaced: the fingerprints of the student's uploads that a repair by the instructor has replaced. They keep such
-            an upload from displacing the repair when the same download is graded again.
+        hand_ins: all that each author has handed in. Change it only through the methods.
+        work: the newest of these submissions. It is an index, and is not stored.
+        gradings: how many times `tester grade` has run.
+        late_lists: the last reading of each list of late work, by part and then by the list's name.
+        team_lists: the last list of teams that each part was given, without its content.
+        exceptions_list: the last reading of the exceptions.
+        exceptions: what that list grants. A grading of format 3 has only this.
+        downloads: when the course's folder of submissions for a part had been saved, when it was last read.
+        unplaced: the files whose author is unclear, by part and then by the file's name.
+        replaced: the fingerprints of the uploads that were repaired in a grading of format 3, which kept no others.
         scales: the rules that convert points into gradebook grades. Invariant: a part is in at most one scale.
         dates: maps each part to all due dates that it has been graded with, in seconds since 1970.
-        contested: maps (roster key, part) to an error message if merging two roster entries left the student with two
-            submissions for the part. This field is not stored.
     """
 
     roster: Roster = field(default_factory=Roster)
+    hand_ins: dict[str, dict[str, list[Work]]] = field(default_factory=dict)
     work: dict[str, dict[str, Work]] = field(default_factory=dict)
+    gradings: int = 0
+    late_lists: dict[str, dict[str, SavedList]] = field(default_factory=dict)
+    team_lists: dict[str, SavedList] = field(default_factory=dict)
+    exceptions_list: SavedList | None = None
     exceptions: Exceptions = field(default_factory=dict)
+    downloads: dict[str, float] = field(default_factory=dict)
+    unplaced: dict[str, dict[str, Unplaced]] = field(default_factory=dict)
     shown: dict[str, dict[str, Shown]] = field(default_factory=dict)
     dates: dict[str, list[float]] = field(default_factory=dict)
     replaced: dict[str, dict[str, list[str]]] = field(default_factory=dict)
     scales: list[Scale] = field(default_factory=list)
-    contested: dict[tuple[str, str], str] = field(default_factory=dict)
 
     @classmethod
     @collection_paused()
     def load(cls, store: Store) -> SemesterRecords:
-        records = cls(
-            roster=msgspec.json.decode(store.fact("roster", "{}"), type=Roster),
-            exceptions=msgspec.json.decode(store.fact("exceptions", "{}"), type=Exceptions),
-            shown=msgspec.json.decode(store.fact("shown", "{}"), type=dict[str, dict[str, Shown]]),
-            dates=json.loads(store.fact("dates", "{}")),
-            replaced=json.loads(store.fact("replaced", "{}")),
-            scales=msgspec.json.decode(store.fact("scales", "[]"), type=list[Scale]),
-        )
+        texts = {name: store.fact(name) for name in _FACTS}
+        records = cls(**{name: msgspec.json.decode(text, type=_FACTS[name]) for name, text in texts.items() if text})
         for work in store.handed_in():
-            records.put(work.name, work, work.parts)
+            for part in work.parts:
+                records.put_all(work.name, part, [*records.hand_ins_of(work.name, part), work])
         return records
 
     def save(self, store: Store) -> None:
         with store.transaction():
-            store.replace_all(work for works in self.work.values() for work in works.values())
-            for name in ("roster", "exceptions", "shown", "dates", "replaced", "scales"):
+            store.replace_all(work for by_part in self.hand_ins.values() for own in by_part.values() for work in own)
+            for name in _FACTS:
                 store.set_fact(name, msgspec.json.encode(getattr(self, name)).decode())
 
-    def put(self, key: str, work: Work, parts: Iterable[str]) -> None:
-        self.work.setdefault(key, {}).update({part: replace(work, name=key, parts=(part,)) for part in parts})
+    def hand_ins_of(self, key: str, part: str) -> list[Work]:
+        return self.hand_ins.get(key, {}).get(part, [])
+
+    def hand_ins_in(self, part: str) -> dict[str, list[Work]]:
+        return {key: by_part[part] for key, by_part in self.hand_ins.items() if part in by_part}
+
+    def put_all(self, key: str, part: str, hand_ins: Iterable[Work]) -> None:
+        """Replaces the submissions of the author `key` in `part`. There must be at least one."""
+        own = [
+            work if (work.name, work.parts) == (key, (part,)) else replace(work, name=key, parts=(part,))
+            for work in hand_ins
+        ]
+        self.hand_ins.setdefault(key, {})[part] = own
+        self.work.setdefault(key, {})[part] = newest(own)
 
     def drop(self, key: str, parts: Iterable[str]) -> None:
         for part in list(parts):
-            self.work.get(key, {}).pop(part, None)
-            self.replaced.get(key, {}).pop(part, None)
+            for by_key in (self.hand_ins, self.work, self.replaced):
+                by_key.get(key, {}).pop(part, None)
         if not self.work.get(key):
             self.work.pop(key, None)
+            self.hand_ins.pop(key, None)
 
     def move(self, source: Student, target: Student, parts: Iterable[str]) -> None:
-        """Moves the work in `parts` from `source` to `target`. The file names and Moodle's numbers move with it."""
+        """Adds the work of `source` in `parts` to that of `target`. File names and participant numbers move with it."""
         for part in list(parts):
             work, marks = self.work[source.key][part], self.replaced.get(source.key, {}).get(part)
+            own = self.hand_ins_of(target.key, part)
+            known = {getattr(other, "digest", "") for other in own}
+            moved = [other for other in self.hand_ins[source.key][part] if getattr(other, "digest", "") not in known]
             self.drop(source.key, [part])
             if marks:
                 self.replaced.setdefault(target.key, {})[part] = marks
-            self.put(target.key, work, [part])
+            self.put_all(target.key, part, [*own, *moved])
             target.participants.setdefault(part, []).extend(source.participants.pop(part, ()))
             if work.handed_in in source.files:
                 source.files.remove(work.handed_in)
@@ -120,29 +151,9 @@ class SemesterRecords:
         others = [other for other in self.scales if {*other.parts}.isdisjoint(scale.parts)]
         self.scales = sorted([*others, scale], key=lambda other: other.parts)
 
-    def check_uncontested(self) -> None:
-        """Raises `UsageError` if a student still has two submissions for a part. Call it before saving the records."""
-        for (_, part), both in sorted(self.contested.items()):
-            raise UsageError(
-                f"{both}; first grade {part} again with only the submission that should count, and with the same "
-                "--names"
-            )
-
     def merge(self, source: Student, target: Student) -> None:
-        """Merges the roster entry `source` into `target`, and removes `source`.
-
-        If the two have different work for a part, the conflict is recorded in `contested`.
-        """
-        own, others = self.work.get(source.key, {}), self.work.get(target.key, {})
-        for part in own.keys() & others.keys():
-            if getattr(own[part], "digest", "") != getattr(others[part], "digest", ""):
-                both = (
-                    f"{source.name} and {target.name} are the same student according to --names, but have different "
-                    f"submissions for {part}"
-                )
-                self.contested[target.key, part] = plain(both)
-        self.move(source, target, own.keys() - others.keys())
-        self.work.pop(source.key, None)
+        """Merges the roster entry `source` into `target`, and removes `source`."""
+        self.move(source, target, self.work.get(source.key, {}))
         target.learn(Identity("", "", tuple(source.names), tuple(source.ids), tuple(source.files)), ())
         for part, numbers in source.participants.items():
             target.participants.setdefault(part, []).extend(numbers)
@@ -162,19 +173,21 @@ class SemesterRecords:
                 if all(target.key not in other.members for other in teams):  # a student has one team in a part
                     team.members.append(target.key)
 
-    def counted(self) -> dict[str, dict[str, Work]]:
-        """Returns the work that counts for each student, by roster key and then by part.
+    def whose_work(self, part: str) -> dict[str, Counted]:
+        return whose_work(self.roster, self.work, part)
 
-        The result is a copy of `work`, with one difference. If a team's work counts for each member (`Team.is_shared`),
-        it appears under the members' keys instead of the team's. A member's own work for the part takes precedence.
-        """
-        found = {key: dict(works) for key, works in self.work.items()}
-        for part, teams in self.roster.teams.items():
-            for team in teams:
-                if team.is_shared and (work := found.get(team.author, {}).pop(part, None)):
-                    for key in team.members:
-                        found.setdefault(key, {}).setdefault(part, work)
-        return {key: works for key, works in found.items() if works}
+    def counted(self) -> dict[str, dict[str, Work]]:
+        """Returns the work that counts in each row of the results, by roster key and then by part."""
+        work_by_row: dict[str, dict[str, Work]] = {}
+        for part in sorted({part for by_part in self.work.values() for part in by_part}):
+            for key, counted in self.whose_work(part).items():
+                if counted.row == key:
+                    work_by_row.setdefault(key, {})[part] = counted.work
+        return work_by_row
+
+
+_FACTS = {name: kind for name, kind in get_type_hints(SemesterRecords).items() if name not in ("hand_ins", "work")}
+"""The name and the type of each field that is stored as JSON."""
 
 
 def stored_course(store: Store) -> Rules:

@@ -1,34 +1,75 @@
-"""Finds results that may rest on more slip days than one student has.
+"""Finds the grades that rest on slip days which the student may not have any more.
 
-Each roster entry has its own slip days. With Moodle, a student's work can lie in several entries: in a group that is
-graded like one student, or under a number while the marking is anonymous.
+The days are spent in the order of the due dates, so they are unknown after a part that these results lack, or whose
+grade is in doubt. Each roster entry also has its own slip days, although a student's work can lie in several entries:
+in a group that is graded like one student, or under a number while the marking is anonymous.
 """
 
-from __future__ import annotations
-
 import math
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 
+from tester.course.grading.doubts import Doubt, Question
+from tester.course.grading.scores import PartScore, SubmissionScore
 from tester.course.settings.course_rules import Rules
-from tester.instructor.platforms import moodle
-from tester.instructor.roster.downloads.identity import owner_of
-from tester.instructor.roster.points import Points
-from tester.instructor.roster.roster import Student
-from tester.instructor.roster.semester_records import SemesterRecords
+from tester.instructor.roster.downloads.identity import is_from_system_with_groups
+from tester.instructor.roster.roster import Roster, Student
+from tester.instructor.roster.whose_work import Counted
+
+type _Scores = Mapping[str, SubmissionScore]
 
 
-def overspent(records: SemesterRecords, rules: Rules, points: Points) -> dict[tuple[str, str], str]:
-    """Maps (roster key, part) to a message, for each result whose slip days its student may have spent already."""
+def doubts_about_slip_days(
+    roster: Roster,
+    rules: Rules,
+    scores: _Scores,
+    counted: Mapping[str, Mapping[str, Counted]],
+    ungraded_parts: Mapping[str, float | None],
+) -> dict[tuple[str, str], Doubt]:
+    """Maps (roster key, part) to a doubt.
+
+    Args:
+        scores: the score in each row of the results, with all other doubts.
+        counted: the result of `whose_work` for each part.
+        ungraded_parts: as in `Findings`.
+    """
     if not rules.slip_days:
         return {}
-    parts = sorted(rules.parts, key=lambda part: (rules.due_at(part) or math.inf, part))
-    used = _used(points, rules)
-    people = [who for who in records.roster.students.values() if not who.is_team]
-    spendings = [_Spending(part, people, _groups(records, points, part), used) for part in parts]
-    found: dict[tuple[str, str], str] = {}
+    due_by_part = {**ungraded_parts, **{part: rules.due_at(part) for part in rules.parts}}
+    in_order = sorted(due_by_part, key=lambda part: (due_by_part[part] or math.inf, part))
+    used = _used(scores, rules)
+    people = [who for who in roster.students.values() if not who.is_team]
+    spendings = [
+        _Spending(part, people, _groups(counted[part], scores, part), used) for part in in_order if part in counted
+    ]
+    doubts: dict[tuple[str, str], Doubt] = {}
     for student in people:
-        found.update(_overspent_by(student, spendings, rules.slip_days))
-    return found
+        doubts.update(_overspent_by(student, spendings, rules.slip_days))
+    for key, score in scores.items():
+        doubts |= {(key, part): doubt for part, doubt in _after_unknown_parts(score, in_order)}
+    return doubts
+
+
+def _after_unknown_parts(score: SubmissionScore, in_order: list[str]) -> Iterator[tuple[str, Doubt]]:
+    scored_by_part = {scored.part: scored for scored in score.parts}
+    lacking = ""
+    in_doubt = ""
+    for part in in_order:
+        scored = scored_by_part.get(part)
+        if scored is None:
+            lacking = lacking or part
+        elif lacking and scored.allowed.slip_days:  # a further part can only leave fewer days
+            remedy = f"grade {lacking} into these results too, or take it out of `parts` if it is not assigned"
+            yield part, Doubt(Question.SLIP_DAYS, f"the slip days may be spent on {lacking}, {_LACKING}", remedy)
+        elif scored.doubts:
+            in_doubt = in_doubt or part
+        elif in_doubt and _could_use_slip_days(scored):
+            evidence = f"the slip days depend on {in_doubt}, whose grade is withheld"
+            yield part, Doubt(Question.SLIP_DAYS, evidence, f"settle the grade of {in_doubt}")
+
+
+def _could_use_slip_days(scored: PartScore) -> bool:
+    is_deducted = scored.allowed.points is None and scored.deduction_from(scored.of) > 0
+    return is_deducted or scored.allowed.slip_days > 0
 
 
 class _Spending:
@@ -51,8 +92,8 @@ class _Spending:
 
 def _overspent_by(
     student: Student, spendings: list[_Spending], slip_days: int
-) -> Iterator[tuple[tuple[str, str], str]]:
-    """Yields the entries of `overspent` for one student. `spendings` must be in the order of the due dates."""
+) -> Iterator[tuple[tuple[str, str], Doubt]]:
+    """Yields the doubts about one student's several entries. `spendings` must be in the order of the due dates."""
     certain = 0
     possible = 0
     for spending in spendings:
@@ -67,20 +108,24 @@ def _overspent_by(
             yield spending.result_of(student), _IN_GROUPS if certain > slip_days else _HIDDEN
 
 
-_IN_GROUPS = (
+_LACKING = "which is not in these results"
+_IN_GROUPS = Doubt(
+    Question.SLIP_DAYS,
     "a student would get more slip days than the course gives, because a group's slip days are not charged to its "
-    "members; grade the parts with groups again, and pass Moodle's grading worksheet to --teams"
+    "members",
+    "grade the parts with groups again, and pass the grading worksheet to --teams",
 )
-_HIDDEN = (
-    "the slip days may already have been spent in another part, because anonymous marking hides who used them; choose "
-    "'Reveal student identities' in Moodle, and grade new downloads of the anonymous parts"
+_HIDDEN = Doubt(
+    Question.SLIP_DAYS,
+    "the slip days may already have been spent in another part, because anonymous marking hides who used them",
+    "reveal the students' identities in the course system, and grade new downloads of the anonymous parts",
 )
 
 
-def _used(points: Points, rules: Rules) -> dict[tuple[str, str], int]:
+def _used(scores: _Scores, rules: Rules) -> dict[tuple[str, str], int]:
     """Maps (roster key, part) to the slip days that the part has cost. Parts that share their days count them once."""
     used = {}
-    for key, score in points.scores.items():
+    for key, score in scores.items():
         paid: dict[object, int] = {}
         for part in (part for part in score.parts if part.submission.digest):
             together = part.submission.digest, rules.due.get(part.part), part.submission.days_late
@@ -89,17 +134,14 @@ def _used(points: Points, rules: Rules) -> dict[tuple[str, str], int]:
     return used
 
 
-def _groups(records: SemesterRecords, points: Points, part: str) -> dict[str, str]:
-    """Maps each member of a Moodle group that is graded like one student in `part` to the group's roster key.
+def _groups(counted: Mapping[str, Counted], scores: _Scores, part: str) -> dict[str, str]:
+    """Maps each member of a course system's group that is graded like one student in `part` to the group's key.
 
     A member who has a result of their own, such as points by hand, does not get the group's.
     """
-    own = {key for key, score in points.scores.items() for of in score.parts if of.part == part and of.is_graded}
-    groups = {}
-    for key, team in records.roster.teams_in(part).items():
-        work = records.work.get(team.author, {}).get(part)
-        if key in own or team.is_shared or work is None:
-            continue
-        if owner_of(work.handed_in).system == moodle.NAME:
-            groups[key] = team.author
-    return groups
+    own = {key for key, score in scores.items() for of in score.parts if of.part == part and of.is_graded}
+    return {
+        key: entry.row
+        for key, entry in counted.items()
+        if key not in own and entry.row != key and is_from_system_with_groups(entry.work.handed_in)
+    }

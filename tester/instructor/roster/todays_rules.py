@@ -58,14 +58,18 @@ class CourseFile(msgspec.Struct):
         paths += [folder / path.name for path in paths[:1] for folder in (out.resolve().parent, Path())]
         return next((path.resolve() for path in paths if path.is_file()), None)
 
-    def after(self, path: Path | None, out: Path, graded: Collection[str]) -> CourseFile:
-        """Returns an updated copy of this record: the parts in `graded` now belong to the course file at `path`.
+    def after(self, store: Store, course: Course, graded: Collection[str]) -> CourseFile:
+        """Returns an updated copy of this record: the parts in `graded` now belong to the file of `course`.
 
-        `path` is None if they were graded without a course file. `out` is the results folder.
+        So do the parts of that course that were graded with the same file, be it in another clone of its folder.
         """
+        path, out = course.path, store.path.parent
         if path is None:
             return CourseFile(self.places, sorted({*self.parts} - {*graded}))
-        kept = self.parts if self.find(out) in (None, path.resolve()) else ()
+        kept = {*self.parts} if self.find(out) in (None, path.resolve()) else set()
+        name = stamp_of(path, course).name
+        of_this_file = {part for part, stamp in _stamps(store, course).items() if stamp.name == name}
+        kept |= of_this_file.intersection(course.parts or of_this_file)
         return CourseFile(
             [os.path.relpath(path.resolve(), out.resolve()), str(path.resolve())], sorted({*kept, *graded})
         )
@@ -82,13 +86,29 @@ def check_course_file(store: Store, course: Course, governed: Collection[str]) -
     """Checks that `course` may set the rules of the `governed` parts. Returns warnings.
 
     Raises:
-        UsageError: another course file in the same folder has graded one of these parts.
+        UsageError: another course file in the same folder has graded one of these parts, or a newer copy has.
     """
+    _check_not_outdated(store, course, governed)
     warnings = []
     for part, stamp in _stamps(store, course).items():
         if part in governed:
             warnings += check_owner(course, stamp, f"the results of {part} in {store.path.parent}", "results")
     return warnings
+
+
+def _check_not_outdated(store: Store, course: Course, governed: Collection[str]) -> None:
+    """Raises `UsageError` if the last command used another clone, whose course file has other and newer rules."""
+    last = CourseFile.load(store)
+    other = last.find(store.path.parent)
+    if course.path is None or other is None or other.samefile(course.path) or {*last.parts}.isdisjoint(governed):
+        return
+    own_stamp, other_stamp = stamp_of(course.path, course), stamp_of(other, course)
+    is_other_version = own_stamp.name == other_stamp.name and own_stamp.rules != other_stamp.rules
+    if is_other_version and other.stat().st_mtime > course.path.stat().st_mtime:
+        raise UsageError(
+            f"the results in {store.path.parent} follow {other}, which is newer than {course.path} and has other "
+            f"rules; update {course.path}, for example with `git pull`"
+        )
 
 
 def _stamps(store: Store, course: Course) -> dict[str, Stamp]:
@@ -106,9 +126,6 @@ def with_todays_rules(
     Args:
         graded: the rules of the parts that are being graded now.
         governed: the parts that take their rules from `course`.
-
-    Raises:
-        UsageError: a new rule under [late] applies to a part that was graded without a list of late work.
     """
     stored = stored_course(store)
     whole = graded.with_parts_of(stored.as_json())
@@ -117,8 +134,6 @@ def with_todays_rules(
     if course.path is None or not parts:
         return whole, []
     today = rules_of(course, parts=parts).as_begun(stored.as_json())
-    if today.late.percent_per_day:
-        _check_lateness_known(store, course, [part for part in parts if not stored.late_of(part).percent_per_day])
     rules = {rule.test: rule for rule in today.tests}
     tests = _tests_with_stored_runs(whole, rules)
 
@@ -140,18 +155,6 @@ def with_todays_rules(
     slip_days = _slip_days(whole, today, governed)
     zone = today.timezone or whole.timezone
     return replace(whole, tests=tests, due=due, late_before=late, slip_days=slip_days, timezone=zone), warnings
-
-
-def _check_lateness_known(store: Store, course: Course, parts: Collection[str]) -> None:
-    """Raises `UsageError` if nothing shows that one of `parts` was graded with a list of late work."""
-    for part in parts:
-        works = [work for work in store.handed_in() if part in work.parts]
-        is_known = any(work.arrival.at is not None or work.days_late for work in works)
-        if works and not is_known and not course.instructor.is_off("submitted", part):
-            raise UsageError(
-                f"{course.path} now deducts points under [late], but the results do not say who is late in {part}; "
-                f"grade {part} again with a list of late work, or write `submitted = false` under [instructor.{part}]"
-            )
 
 
 def _earlier_parts(stored: Rules, graded: Rules, governed: Collection[str]) -> list[str]:

@@ -151,3 +151,25 @@ def _of_name(name: str) -> list[Spelling]:
 def team_spelling(name: str, *, is_canvas: bool = False) -> str:
     """Normalises a team's name the way Moodle does in file names, or the way Canvas does if `is_canvas` is True."""
     return canvas.team_spelling(name) if is_canvas else moodle.team_spelling(name)
+
+
+def team_spelling_in(name: str, file: str) -> tuple[bool, str]:
+    """Returns the one of `team_spellings` that the course system which has named `file` would use."""
+    is_canvas = owner_of(file).system == canvas.NAME
+    return is_canvas, team_spelling(name, is_canvas=is_canvas)
+
+
+def team_spellings(name: str) -> list[tuple[bool, str]]:
+    """Returns a key for each way in which a course system may write the team `name` in the name of a file."""
+    return [(is_canvas, team_spelling(name, is_canvas=is_canvas)) for is_canvas in (False, True)]
+
+
+def sender_of(file: str) -> Id | None:
+    """Returns the lasting id of the student who has uploaded `file`, if its name has one. It may be a team's file."""
+    owner = owner_of(file)
+    return (CANVAS, owner.number) if owner.system == canvas.NAME and owner.number else None
+
+
+def is_from_system_with_groups(file: str) -> bool:
+    """Whether `file` is from a course system whose lists name a group's members, each with slip days of their own."""
+    return owner_of(file).system == moodle.NAME

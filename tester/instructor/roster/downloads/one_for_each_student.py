@@ -26,6 +26,7 @@ class HandIn:
             submission itself on the command line.
         handed_in: the name of the submission's file or folder.
         owners: the authors, according to the course system. Empty if the file is not from a course system's download.
+        saved_at: when the instructor saved the submission, or the archive that has it, in seconds since 1970.
     """
 
     result: Submission | Refusal
@@ -33,6 +34,7 @@ class HandIn:
     among: str = ""
     handed_in: str = ""
     owners: tuple[Owner, ...] = ()
+    saved_at: float = 0.0
 
     @property
     def original(self) -> str:

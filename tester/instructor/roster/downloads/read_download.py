@@ -12,7 +12,7 @@ import os
 from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from contextlib import AbstractContextManager
 from dataclasses import replace
-from functools import partial
+from functools import cache, partial
 from pathlib import Path
 from typing import IO, Any
 
@@ -51,6 +51,7 @@ from tester.instructor.platforms.owner import Owner
 from tester.instructor.roster.downloads.class_archives import ClassArchive
 from tester.instructor.roster.downloads.download_names import is_download, owners_in
 from tester.instructor.roster.downloads.one_for_each_student import HandIn, one_for_each_student
+from tester.instructor.roster.downloads.saved_time import saved_at
 from tester.instructor.roster.downloads.upload_hash import upload_hash
 from tester.parts import PACKAGES, packages_of
 
@@ -132,8 +133,19 @@ def _take_argument(argument: str, parts: Collection[str], until: Deadlines) -> I
         hand_ins = list(_take_file(path, parts, is_one=bool(owners), is_alone=True))
     else:
         hand_ins = [HandIn(take_folder(path, parts=parts))]
+    time_of = cache(saved_at)
     for submission in hand_ins:
-        yield _with_upload_hash(_with_owners(submission, place.name, owners), path)
+        hand_in = _with_upload_hash(_with_owners(submission, place.name, owners), path)
+        yield replace(hand_in, saved_at=time_of(_place_of(hand_in, path)))
+
+
+def _place_of(hand_in: HandIn, argument: Path) -> Path:
+    """Returns the submission's own file or folder, or else the archive that contains it."""
+    if not hand_in.among:
+        return argument
+    among = Path(hand_in.among)
+    entry = among / hand_in.handed_in
+    return entry if os.path.lexists(entry) else among
 
 
 def _path_and_revision(argument: str) -> tuple[Path, str]:

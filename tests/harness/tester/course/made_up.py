@@ -51,6 +51,9 @@ class MadeUpStore:
     def fact(self, name: str, default: str = "") -> str:
         return msgspec.json.encode(self.exceptions).decode() if name == "exceptions" else default
 
+    def set_fact(self, name: str, value: str) -> None:
+        pass
+
     def handed_in(self) -> list[Submission | Refusal]:
         return [*self.taken, *(replace(each, parts=each.parts or tuple(TESTS)) for each in self.refused)]
 

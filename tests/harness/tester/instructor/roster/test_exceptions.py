@@ -21,7 +21,7 @@ from tester.course.submission.submission import Submission
 from tester.instructor.autograders.gradescope_run import _secret_of_students
 from tester.instructor.results.write_results import write
 from tester.instructor.roster.exceptions_list import read_exceptions
-from tester.instructor.roster.points import derive
+from tester.instructor.roster.standings import derive
 from tester.instructor.roster.semester_records import SemesterRecords
 from tests.harness.courses import rules_from
 from tests.harness.tester.course.a_class import GIT
