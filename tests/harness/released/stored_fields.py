@@ -22,12 +22,14 @@ from tester.course.grading.scores import Scale
 from tester.course.settings import instructor_table
 from tester.course.settings.arrival import Arrival
 from tester.course.settings.point_rules import LateRule, TestRule
+from tester.course.submission.receipt import Receipt
 from tester.engine.shrinking import shrunk_run_file
 from tester.engine.status import Status
 from tester.histories.history_file import Line
 from tester.instructor.gradebook.written_grades import Written
 from tester.instructor.roster.roster import Roster
-from tester.instructor.roster.semester_records import Exceptions, Shown
+from tester.instructor.roster.saved_lists import SavedList
+from tester.instructor.roster.semester_records import Exceptions, Shown, Unplaced
 from tester.instructor.roster.todays_rules import CourseFile
 from tester.report.drawings.page_cause import PageCause
 from tester.report.saved.folder import Failure
@@ -40,11 +42,14 @@ _STORED_TYPES = {
     "grades.sqlite details": Verdict,
     "grades.sqlite exceptions": Exceptions,
     "grades.sqlite late": LateRule,
+    "grades.sqlite lists": SavedList,
+    "grades.sqlite receipt": Receipt,
     "grades.sqlite roster": Roster,
     "grades.sqlite scales": Scale,
     "grades.sqlite shown": Shown,
     "grades.sqlite status": Status,
     "grades.sqlite tests": TestRule,
+    "grades.sqlite unplaced": Unplaced,
     "grades.sqlite written-grades": Written,
     "history": Line,
     "inbox head": InboxHead,

@@ -132,7 +132,7 @@ def test_json_that_is_nested_without_end_is_no_marker_and_no_list(tmp_path):
     (tmp_path / "release.json").write_text("[" * 100_000)
 
     assert marker_in(tmp_path) is None
-    assert read_submissions(tmp_path / "release.json") is None
+    assert read_submissions(tmp_path / "release.json", b"[" * 100_000) is None
 
 
 @pytest.mark.slow

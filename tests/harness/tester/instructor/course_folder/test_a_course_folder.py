@@ -77,9 +77,9 @@ def open_document() -> bytes:
     [
         ("late.ods", b"", "is empty"),
         ("late.ods", open_document(), "OpenDocument"),
-        ("late.csv", b"name,days_late\nann,1\nann,2\n", "occurs twice"),
+        ("late.csv", b"name,days_late\nann,many\n", "not a number of days"),
     ],
-    ids=["empty", "OpenDocument", "contradictory"],
+    ids=["empty", "OpenDocument", "invalid"],
 )
 def test_an_unusable_default_list_stops_the_command(name, content, cause):
     Path("7A/late.csv").unlink()

@@ -19,7 +19,7 @@ import pytest
 
 from labrpc.errors import UsageError
 from tester.course.settings.course_rules import Rules
-from tester.instructor.roster.downloads.late_list import read_late_list
+from tester.instructor.roster.downloads.late_list import parse_late_list
 from tests.harness.tester.instructor.roster.plain_gradebook import as_stored
 
 SAMPLES = Path(__file__).with_name("moodle_samples")
@@ -223,5 +223,5 @@ def test_both_commands_ask_for_english(term):
 def test_only_a_translated_worksheet_is_refused_for_its_language(tmp_path, text, is_translated):
     (path := tmp_path / "list.csv").write_text(text, encoding="utf-8")
     with pytest.raises(UsageError) as caught:
-        read_late_list(path, Rules("course", ()))
+        parse_late_list(path, path.read_bytes(), Rules("course", ()))
     assert ("switch Moodle to English" in str(caught.value)) == is_translated

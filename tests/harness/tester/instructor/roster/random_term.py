@@ -55,9 +55,8 @@ class RandomTerm:
         self.people: dict[int, Person] = {}
         self.teams: dict[str, dict[int, str]] = {part: {} for part in DUE}
         self.sent: dict[str, dict[Row, Sent]] = {part: {} for part in DUE}
-        self.downloads: dict[str, list[Assignment]] = {part: [] for part in DUE}
+        self.history: dict[str, list[Sent]] = {part: [] for part in DUE}
         self.last_graded: dict[str, Assignment] = {}
-        self.known_dates: set[tuple[str, int]] = set()
         self.changed: set[int] = set()
         self.numbers = itertools.count()
         self.shares_teams = self.chance(0.6) and system != "Gradescope"
@@ -106,29 +105,25 @@ class RandomTerm:
         if self.system != "Moodle":  # Moodle rounds, so it has no exact limits
             minutes += [0, 60, 180]
         at = DUE[part] + self.random.randint(-2, 4) * DAY + self.random.choice(minutes)
+        if any(at <= it.at for it in self.history[part] if it.author == author or it.sender == sender):
+            return  # time does not run backwards
         points = self.random.choice([FULL, FULL, PARTIAL, PARTIAL, None])
         self.sent[part][author] = Sent(author, sender, next(self.numbers), points, at)
-        self.downloads[part].append(self.now(part))
+        self.history[part].append(self.sent[part][author])
 
     # -------------------------------------------------------------- the instructor
 
     def grade(self, part: str) -> None:
-        """Grades a new download or any older one, as a whole or one file of it."""
-        self.downloads[part].append(self.now(part))
-        of = self.now(part) if self.chance(0.6) else self.random.choice(self.downloads[part])
-        kind, due, last = self.random.choice(self.term.system.lists), self.model.due[part], self.last_graded.get(part)
-        if kind != "export" or of.due > due or (part, of.due) not in self.known_dates:
-            of = replace(of, due=due)  # a list that counts from another date would look like an extension
-        files = [*of.sent.values()] if self.chance(0.8) else [self.random.choice([*of.sent.values()])]
+        of, kind, last = self.now(part), self.random.choice(self.term.system.lists), self.last_graded.get(part)
+        files = [*of.sent.values()]
+        if not files:
+            return
         self.shares_teams |= self.system != "Gradescope" and self.chance(0.05)
         is_stored = last and last.teams == of.teams and all((it, part) in self.model.shared for it in of.teams.values())
         teams = bool(self.shares_teams and of.teams) and not (is_stored and self.chance(0.7))
         only = self.chance(0.1) and self.term.seen.keys() <= of.people.keys()
-        if teams and not any(it.author in TEAMS for it in files):
-            return  # a list of teams that fits no submission is taken for a mistake
-        if self.term.grade(of, files, kind, teams=teams, listed=only or self.chance(0.1), only=only):
-            self.last_graded[part] = of
-            self.known_dates.add((part, due))
+        self.term.grade(of, files, kind, teams=teams, listed=only or self.chance(0.1), only=only)
+        self.last_graded[part] = of
 
     def repair(self, part: str) -> None:
         """Repairs refused work, or work that has lost points."""
@@ -137,7 +132,7 @@ class RandomTerm:
 
     def upload(self, part: str) -> None:
         if part in self.last_graded:
-            of = replace(self.now(part), teams=self.last_graded[part].teams)
+            of = replace(self.last_graded[part], people={**self.people})
             self.term.upload(of, zero=self.chance(0.3), is_uploaded=self.chance(0.7))
 
     def upload_again(self, part: str) -> None:
@@ -177,6 +172,8 @@ class RandomTerm:
             self.note(f"remove {self.model.lines.pop(self.random.randrange(len(self.model.lines)))}")
 
     def move_date(self, part: str) -> None:
+        if any(its == part and work.at is None for (_, its), work in self.model.work.items()):
+            return  # days that were counted from another date are in doubt
         self.model.due[part] = DUE[part] + self.random.choice([-DAY, 0, 120, DAY, 2 * DAY, 3 * DAY])
         self.note(f"{part} is due at minute {self.model.due[part]}")
 

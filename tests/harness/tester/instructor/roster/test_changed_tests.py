@@ -12,11 +12,11 @@ from tester.course.settings import course_rules
 from tester.instructor.roster import changed_tests
 from tester.instructor.roster.semester_records import stored_course
 from tester.judge.scope import Scope
-from tests.harness.tester.instructor.roster.quick_commands import File
+from tests.harness.tester.instructor.roster.quick_commands import File, withheld
 
 
 @pytest.mark.slow
-def test_a_changed_test_stops_the_upload_of_its_part_until_everybody_is_graded_again(course, monkeypatch):
+def test_a_changed_test_withholds_the_grades_of_its_part_until_the_work_is_graded_again(course, monkeypatch):
     tests = [SimpleNamespace(part=part, path=course.write(f"test_{part}.py", "assert 1")) for part in ("2A", "2B")]
     ann, bo = File("Ann"), File("Bo", version=1)
 
@@ -24,10 +24,9 @@ def test_a_changed_test_stops_the_upload_of_its_part_until_everybody_is_graded_a
         book = f"name,{part}\nAnn,\nBo,"
         assert course.upload(part, book, old_tests=True).count == 2
         try:
-            course.upload(part, book)
+            return [*withheld(course.upload(part, book).left_out)]
         except UsageError as error:
-            return [name for name in ("Ann", "Bo") if name in str(error)]
-        return []
+            return ["Ann", "Bo"] if "--old-tests" in str(error) else [str(error)]
 
     with monkeypatch.context() as patch:
         patch.setattr(changed_tests, "all_tests", lambda: tests)

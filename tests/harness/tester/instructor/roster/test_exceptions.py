@@ -15,14 +15,17 @@ from tester.course.grading.allowances import Allowance, with_slip_days
 from tester.course.grading.grades_database import Store
 from tester.course.grading.job_plan import jobs_of
 from tester.course.settings.arrival import Arrival
+from tester.course.settings.course_file import NO_COURSE
 from tester.course.settings.point_rules import LateRule
 from tester.course.settings.seeds import HiddenSeeds
 from tester.course.submission.submission import Submission
 from tester.instructor.autograders.gradescope_run import _secret_of_students
 from tester.instructor.results.write_results import write
-from tester.instructor.roster.exceptions_list import read_exceptions
-from tester.instructor.roster.standings import derive
+from tester.instructor.roster.exceptions_list import apply_exceptions
+from tester.instructor.roster.findings import Findings
 from tester.instructor.roster.semester_records import SemesterRecords
+from tester.instructor.roster.standings import derive
+from tester.instructor.roster.unknown_names import OtherSections, UnknownNames
 from tests.harness.courses import rules_from
 from tests.harness.tester.course.a_class import GIT
 from tests.harness.tester.course.handed_in import make_folder
@@ -67,7 +70,9 @@ def exceptions(tmp_path, course, text: str | bytes, names=("ann", "bob")):
     recorded(
         replace(course, late=LateRule()), hand_ins(list(names)), facts := SemesterRecords()
     )  # so no list is needed
-    return read_exceptions(path, course, facts)
+    unknown = UnknownNames(facts.roster, OtherSections(NO_COURSE, tmp_path), findings := Findings())
+    apply_exceptions(facts, tmp_path / "course.toml", course, unknown)
+    return facts.exceptions, [*findings.notes, *(str(doubt) for own in findings.doubts.values() for doubt in own)]
 
 
 @pytest.mark.parametrize(
@@ -189,7 +194,6 @@ def test_a_line_names_a_team_or_one_member_where_moodle_has_a_folder_for_each(tm
         ("ann,,1,,,\n", "the part is ''"),
         ("ann,2A,-1,,,\n", "ends before the due date"),
         ("ann,2A,2026-10-01 20:00,,,\n", "ends before the due date"),
-        ("ann,2A,1,,,\nann,2A 2B,2,,,\n", "line 3: an earlier line already gives ann an extension for 2A"),
     ],
 )
 def test_an_invalid_line_stops_the_grading(tmp_path, course, lines, error):
@@ -197,10 +201,15 @@ def test_an_invalid_line_stops_the_grading(tmp_path, course, lines, error):
         exceptions(tmp_path, course, lines)
 
 
+def test_two_extensions_for_one_part_put_its_grade_in_doubt(tmp_path, course):
+    _, [doubt] = exceptions(tmp_path, course, "ann,2A,1,,,\nann,2A 2B,2,,,\n")
+    assert "line 3 and another line both give ann an extension for 2A" in doubt
+
+
 def test_a_line_without_effect_is_named_unless_its_part_is_not_graded_yet(tmp_path, course):
-    found, [nobody, nothing] = exceptions(tmp_path, course, "anm,2A,1,,,\nann,2A,,,,ill\ncid,4A,1,,,\n")
+    found, [nothing, nobody] = exceptions(tmp_path, course, "anm,2A,1,,,\nann,2A,,,,ill\ncid,4A,1,,,\n")
     assert not found
-    assert nobody.endswith("no submission or list of students has the name anm (did you mean ann?)")
+    assert nobody.endswith("nobody is called anm (did you mean ann?)")
     assert "line 3 has no effect" in nothing
 
 

@@ -1,4 +1,4 @@
-"""A final grade is right, or the command stops before it stores anything."""
+"""A final grade is right, or it is withheld, or the command stops before it stores anything."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ from tester.course.settings import course_rules
 from tester.instructor.grade.command import grade
 from tester.instructor.grade.request import GradeRequest
 from tests.harness.tester.instructor.roster import quick_commands
-from tests.harness.tester.instructor.roster.quick_commands import PARTIAL, File, QuickCourse
+from tests.harness.tester.instructor.roster.quick_commands import PARTIAL, File, QuickCourse, withheld
 
 pytestmark = pytest.mark.slow
 
@@ -81,30 +81,34 @@ def test_a_late_rule_needs_a_list_unless_the_course_has_none(course, key, is_off
         course.grade("2A", [ANN])
         assert course.totals() == {"Ann": 100}
     else:
-        assert "no list says who is late" in refusal(course, lambda: course.grade("2A", [ANN]))
+        assert "no list says" in withheld(course.grade("2A", [ANN]))["Ann"]
+        (course.folder / "2A").mkdir()
+        course.write("2A/late.csv", "name,days_late\n")
+        assert course.upload("2A", BOOK).lines[1] == ("Ann", "100")
 
 
 def test_a_late_rule_that_is_added_after_the_grading_needs_a_list(course):
     course.write("course.toml", "runs = 1")
     course.grade("2A", [ANN])
     course.write("course.toml", RULES)
-    assert "who is late in 2A" in refusal(course, lambda: course.upload("2A", BOOK))
+    assert "no list says" in withheld(course.upload("2A", BOOK).left_out)["Ann"]
     course.grade("2A", [ANN], submitted="name,days_late\nAnn,1")
     assert course.upload("2A", BOOK).lines[1] == ("Ann", "90")
 
 
-def test_without_a_list_a_repair_keeps_its_lateness_and_a_download_is_refused(course):
+def test_without_a_list_known_files_keep_their_lateness_and_new_ones_are_withheld(course):
     course.grade("2A", [File("Ann", None), File("Bo")], submitted="name,days_late\nAnn,2")
     course.grade("2A", [File("Ann", version=1)], "")
     assert course.totals() == {"Ann": 80, "Bo": 100}
-    assert "no list" in refusal(course, lambda: course.grade("2A", [File("Ann", None), File("Bo")]))
+    assert [*withheld(course.grade("2A", [File("Ann", None), File("Bo", version=2)]))] == ["Bo"]
+    assert course.totals() == {"Ann": 80}
 
 
 @pytest.mark.parametrize(
     ("file", "late_list", "said"),
     [
-        (IN_MOODLE, worksheet("No submission", None), "shows no submission of Ann"),
-        ("amesann_LATE_1_91_a.zip", {"submitted_at": None}, "submitted late: amesann"),
+        (IN_MOODLE, worksheet("No submission", None), "does not show when"),
+        ("amesann_LATE_1_91_a.zip", {"submitted_at": None}, "does not show when"),
         ("amesann_1_91_a.zip", {"submitted_at": "2025-05-01T06:00Z", "late_policy_status": "late"}, "status Late"),
     ],
     ids=["an old worksheet", "an old list from Canvas", "late without days"],
@@ -112,7 +116,9 @@ def test_without_a_list_a_repair_keeps_its_lateness_and_a_download_is_refused(co
 def test_work_whose_lateness_is_unknown_does_not_count_as_on_time(course, file, late_list, said):
     if isinstance(late_list, dict):
         late_list = json.dumps([{"user_id": 1, "seconds_late": 0} | late_list])
-    assert said in refusal(course, lambda: course.grade("2A", [File(file)], submitted=late_list))
+    [doubt] = withheld(course.grade("2A", [File(file)], submitted=late_list)).values()
+    assert said in doubt
+    assert course.totals() == {}
 
 
 # ------------------------------------------------------------------ exceptions
@@ -120,12 +126,14 @@ def test_work_whose_lateness_is_unknown_does_not_count_as_on_time(course, file, 
 
 @pytest.mark.parametrize("listed", ["2", "2025-05-03 18:00"])
 @pytest.mark.parametrize("granted", ["2", "2025-05-03 18:00"])
-def test_an_extension_in_the_list_and_in_the_exceptions_stops_both_commands(course, listed, granted):
+def test_an_extension_in_the_list_and_in_the_exceptions_withholds_the_grade(course, listed, granted):
     late_list = f"name,days_late,extension\nAnn,4,{listed}"
     course.grade("2A", [ANN], submitted=late_list)
     course.write("exceptions.csv", f"name,part,extension\nAnn,2A,{granted}")
-    for command in (lambda: course.grade("2A", [ANN], submitted=late_list), lambda: course.upload("2A", BOOK)):
-        assert "exceptions.csv and in the list of late work" in refusal(course, command)
+    for said in (course.grade("2A", [ANN], submitted=late_list), course.upload("2A", BOOK).left_out):
+        assert "both the exceptions and the list of late work" in withheld(said)["Ann"]
+    course.write("submitted.csv", "name,days_late\nAnn,4")
+    course.upload("2A", BOOK)
     assert course.totals() == {"Ann": 80}
 
 
@@ -133,7 +141,7 @@ def test_days_are_not_added_to_an_extension_from_the_course_system(course):
     sheet = worksheet("Submitted for grading - 1 day 12 hours late", 5)
     course.grade("2A", [File(IN_MOODLE)], submitted=sheet)
     course.write("exceptions.csv", "name,part,extension\nAnn,2A,2")
-    assert "in the course system" in refusal(course, lambda: course.upload("2A", sheet))
+    assert "and the course system" in withheld(course.upload("2A", sheet).left_out)["Ann"]
     course.write("exceptions.csv", "name,part,extension\nAnn,2A,2025-05-04 18:00")
     assert course.upload("2A", sheet).lines[1][-1] == "90"
 
@@ -143,11 +151,11 @@ def test_an_extension_may_have_an_exponent(course):
     assert course.totals() == {"Ann": 80}
 
 
-def test_an_exception_for_an_unknown_student_stops_only_the_upload_of_its_part(course):
+def test_an_exception_for_an_unknown_student_withholds_only_the_similar_names_in_its_part(course):
     course.write("exceptions.csv", "name,part,points,reason\nAnna,2A,0,copied")
     for part in ("2A", "2B"):
-        course.grade(part, [ANN], submitted="name,days_late\nAnn,0")
-    assert "line 2 has no effect" in refusal(course, lambda: course.upload("2A", BOOK))
+        course.grade(part, [ANN, File("Bo")], submitted="name,days_late\nAnn,0")
+    assert [*withheld(course.upload("2A", BOOK).left_out)] == ["Ann"]
     assert course.upload("2B", "name,2B\nAnn,").count == 1
 
 
@@ -158,20 +166,22 @@ def test_an_exception_for_an_unknown_student_stops_only_the_upload_of_its_part(c
 def test_an_older_download_replaces_newer_work_only_on_request(course, points):
     course.grade("2A", [File("Ann", points, 2)], submitted="name,timestamp\nAnn,2025-05-01 17:00")
     older = {"submitted": "name,timestamp\nAnn,2025-05-01 16:00"}
-    assert "work of Ann" in refusal(course, lambda: course.grade("2A", [ANN], **older))
+    assert any("graded before still counts" in line for line in course.grade("2A", [ANN], **older))
+    assert [row["total"] for row in course.rows()] == [str(points or "")]
     course.grade("2A", [ANN], only=True, **older)
     assert course.totals() == {"Ann": 100}
 
 
-def test_an_older_download_with_the_newer_worksheet_is_refused(course):
+def test_an_older_download_with_the_newer_worksheet_is_withheld(course):
     sheet = worksheet("Submitted for grading", 1)
     course.grade("2A", [File(IN_MOODLE, version=2)], submitted=sheet)
-    assert "work of Ann" in refusal(course, lambda: course.grade("2A", [File(IN_MOODLE, PARTIAL)], submitted=sheet))
+    assert "Ann" in withheld(course.grade("2A", [File(IN_MOODLE, PARTIAL)], submitted=sheet))
 
 
 def test_the_numbers_of_canvas_files_show_that_a_download_is_older(course):
     course.grade("2A", [File("amesann_1_100_a.zip", version=2)])
-    assert "work of amesann" in refusal(course, lambda: course.grade("2A", [File("amesann_1_99_a.zip")]))
+    course.grade("2A", [File("amesann_1_99_a.zip", PARTIAL, 1)])
+    assert course.totals() == {"amesann": 100}
     course.grade("2A", [File("amesann_1_101_a.zip", PARTIAL)])
     assert course.totals() == {"amesann": float(PARTIAL)}
 
@@ -205,16 +215,20 @@ def test_different_grades_in_a_canvas_group_need_the_setting(course, line, has_t
     assert course.upload("2A", CANVAS, teams=RED).count == 2
     course.write("exceptions.csv", f'name,part,extension,points,adjustment,reason\n"Booth, Bo",2A,{line}')
     if not has_teams and not line.startswith(",0"):
-        assert "has no effect" in refusal(course, lambda: course.upload("2A", CANVAS))
+        filled = course.upload("2A", CANVAS)
+        assert (filled.count, "graded like one student" in withheld(filled.left_out)["red"]) == (0, True)
         return
-    assert "each student individually" in refusal(course, lambda: course.upload("2A", CANVAS))
+    filled = course.upload("2A", CANVAS)
+    assert (filled.count, "each student individually" in withheld(filled.left_out)["Ames, Ann"]) == (0, True)
     _, ann, bo = course.upload("2A", CANVAS, graded_individually=True).lines
     assert ann[-1] == "80" != bo[-1]
 
 
-def test_a_0_for_a_member_of_an_unknown_canvas_group_is_refused(course):
+def test_a_0_for_a_member_of_an_unknown_canvas_group_is_withheld(course):
     course.grade("2A", [File("red_1_91_a.zip")])
-    assert "may be a group's" in refusal(course, lambda: course.upload("2A", CANVAS, missing_as_zero=True))
+    filled = course.upload("2A", CANVAS, missing_as_zero=True)
+    assert (filled.count, "may be a group's" in withheld(filled.left_out)["Booth, Bo"]) == (1, True)
+    assert [line[-1] for line in course.upload("2A", CANVAS, missing_as_zero=True, teams=RED).lines[1:]] == ["100"] * 2
 
 
 @pytest.mark.parametrize("name", ["Demir, İbrahim", "शर्मा, प्रिया", "ใจดี, สมศักดิ์", "Ọ̀ṣun, Adé"])
@@ -244,10 +258,18 @@ def test_only_the_owner_can_read_the_grades_unless_they_open_them_to_a_group(cou
     grades, late_list = course.folder / "grades", "name,days_late\nAnn,0"
     course.grade("2A", [ANN], submitted=late_list)
     assert mode_of(grades) == 0o700
-    for before, after in ((0o755, 0o700), (0o770, 0o770)):
+    for before, after in ((0o755, 0o700), (0o770, 0o770), (0o775, 0o770), (0o750, 0o750)):
         grades.chmod(before)
         course.upload("2A", BOOK).write(course.folder / "upload.csv")
         assert (mode_of(grades), mode_of(course.folder / "upload.csv")) == (after, 0o600)
+
+
+def test_new_results_are_open_to_the_group_of_the_results_folder(course):
+    grades = course.folder / "grades"
+    course.grade("2A", [ANN], submitted="name,days_late\nAnn,0")
+    grades.chmod(0o775)
+    course.grade("2A", [ANN, File("Bo")], submitted="name,days_late\nAnn,1")
+    assert all(mode_of(grades / path) & stat.S_IWGRP for path in ("class.csv", "submissions/Bo"))
 
 
 def test_an_open_folder_with_other_files_gets_no_grades(course):

@@ -4,8 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from labrpc.errors import UsageError
-from tests.harness.tester.instructor.roster.quick_commands import PARTIAL, File, QuickCourse
+from tests.harness.tester.instructor.roster.quick_commands import PARTIAL, File, QuickCourse, withheld
 
 DOWNLOAD = "lab-submissions"
 
@@ -33,14 +32,11 @@ def test_work_moves_with_its_id_in_canvas(course: QuickCourse) -> None:
 
 
 @pytest.mark.slow
-def test_joining_two_students_drops_work_only_if_the_command_replaces_it(course: QuickCourse) -> None:
+def test_joining_two_students_withholds_the_grade_until_one_submission_is_graded_again(course: QuickCourse) -> None:
     course.grade("2A", [File("ann", PARTIAL), File("ann-again")])
-    names, before = "name,student\nann-again,ann", course.stored()
-    with pytest.raises(UsageError, match="have different submissions for 2A"):
-        course.upload("2A", "name,2A\nann,", names=names)
-    with pytest.raises(UsageError, match="have different submissions for 2A"):
-        course.grade("2A", [File("bob")], names_file=names)
-    assert course.stored() == before
+    names = "name,student\nann-again,ann"
+    assert "different submissions" in withheld(course.upload("2A", "name,2A\nann,", names=names).left_out)["ann"]
+    assert "ann" in withheld(course.upload("2A", "name,2A\nann,").left_out)
     course.grade("2A", [File("ann-again")], names_file=names)
     assert course.totals() == {"ann": 100}
 
@@ -55,8 +51,8 @@ def test_a_namesake_in_a_list_puts_a_row_in_doubt(course: QuickCourse, first: st
     course.grade("2A", [File("Wei Li_501_assignsubmission_file", PARTIAL)])
     course.grade("2B", [File("Wei Li_602_assignsubmission_file")])
     worksheet = "Identifier,Full name,2B\nParticipant 601,Wei Li,\nParticipant 602,Wei Li,"
-    with pytest.raises(UsageError, match="two students are called Wei Li"):
-        course.upload("2B", worksheet)
+    unclear = course.upload("2B", worksheet)
+    assert (unclear.count, "two students are called Wei Li" in withheld(unclear.left_out)["Wei Li"]) == (0, True)
     filled = course.upload("2B", worksheet, names=f"name,student\nWei Li_501,{first}\nWei Li_602,Wei Li 2")
     assert filled.lines[1:] == (("Participant 601", "Wei Li", ""), ("Participant 602", "Wei Li", "100"))
     assert course.totals() == totals
@@ -65,7 +61,6 @@ def test_a_namesake_in_a_list_puts_a_row_in_doubt(course: QuickCourse, first: st
 def test_a_name_stays_ambiguous_until_the_namesake_has_another(course: QuickCourse) -> None:
     files = [File("liwei_1_91_work.zip"), File("liwei_2_92_work.zip")]
     course.write("exceptions.csv", "name,part,points,reason\nliwei,2A,0,copied")
-    with pytest.raises(UsageError, match="may be"):
-        course.grade("2A", files, names_file="name,student\nliwei_1,liwei")
+    assert len(withheld(course.grade("2A", files, names_file="name,student\nliwei_1,liwei"))) == 2
     course.grade("2A", files, names_file="name,student\nliwei_2,William")
     assert course.totals() == {"liwei": 0, "William": 100}

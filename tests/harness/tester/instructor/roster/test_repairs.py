@@ -25,7 +25,7 @@ def test_a_repair_stays_keeps_its_lateness_and_gets_its_report(course, points, n
     course.grade("2A", [File(name, FULL, 1)], place, submitted=name == UPLOAD and LATE)
     assert course.totals() == {"boothbo": 80}
     said = course.grade("2A", [File(UPLOAD, points)], submitted=LATE)
-    assert any("has already been replaced" in line for line in said)
+    assert any("graded before still counts" in line for line in said)
     filled = course.upload("2A", BOOK, with_reports=True)
     assert (filled.lines[-1][-1], [*filled.reports], filled.left_out) == ("80", [UPLOAD], ())
 

@@ -14,7 +14,6 @@ from labrpc.errors import UsageError
 from tester.course.submission.submission import Submission
 from tester.course.submission.submission_names import safe_name
 from tester.instructor.platforms.owner import Owner
-from tester.instructor.roster import lateness
 from tester.instructor.roster.downloads.download_names import owners_in
 from tester.instructor.roster.downloads.one_for_each_student import HandIn, one_for_each_student
 from tester.instructor.roster.downloads.students_in_list import identity_in, read_names
@@ -22,9 +21,11 @@ from tester.instructor.roster.semester_records import SemesterRecords
 from tester.instructor.spreadsheets.spreadsheet import SheetRow
 from tests.harness.courses import rules_from
 from tests.harness.tester.instructor.recorded import by_file, recorded
-from tests.harness.verdicts import golden, golden_error
+from tests.harness.tester.instructor.roster.quick_commands import withheld
+from tests.harness.verdicts import golden_error
 
 DUE = "due = 2026-10-01T23:59:00+02:00\n"
+COSTLY = f"{DUE}late.percent_per_day = 10\n"
 CLASS = ["jdoe", "asmith", "Zoë Müller"]
 
 
@@ -137,10 +138,9 @@ def test_a_time_with_an_offset_is_read(tmp_path, time):
             "line 2: in '10/2/2026 8:30', either 10 or 2 could be the month; write it like",
         ),
         ("name,timestamp\njdoe,13.10.2026", "'13.10.2026' cannot be read as a date and a time"),
-        ("name,timestamp,days_late\n", "has both days_late and timestamp, which may differ: remove one"),
+        ("name,timestamp,days_late\njdoe,2026-10-02T08:30Z,1", "line 2: the line has both days_late and timestamp"),
         ("name,days_late,Days late\njdoe,1,\n", "has several columns called 'days_late'"),
         ("name,days_late\n,1\n", "line 2: the line reports late work, but has no name"),
-        ("name,days_late\njdoe,1\njdoe,2\n", "line 3: jdoe occurs twice, with different lateness (1 day and 2 days)"),
         (
             "name,days_late\njdoe,1,5\n",
             "has 3 cells, but there are only 2 columns; put quotes around any number or name",
@@ -179,34 +179,32 @@ def test_a_quote_that_is_never_closed_does_not_hide_the_later_lines(tmp_path, la
         late(tmp_path / "late.csv", f'name,days_late,comment\njdoe,1,"ill\nasmith,2,{last_comment}\n')
 
 
-def test_a_name_that_meets_nobody_stops_the_grading(tmp_path):
-    with pytest.raises(
-        UsageError, match=r"line 3: there is no submission of asmit \(did you mean asmith\?\), so these late days"
-    ):
-        late(tmp_path / "late.csv", "name,days_late\njdoe,1\nasmit,2\n")
-    with pytest.raises(UsageError, match="there is no submission of Jörg"):
-        late(tmp_path / "late.csv", "name,days_late\nJörg,1\n")
-    with pytest.raises(
-        UsageError, match="Zoe Muller may be Zoé Muller or Zoë Müller; identify the student by the exact name"
-    ):
-        late(tmp_path / "late.csv", "name,days_late\nZoe Muller,1\n", ["Zoë Müller", "Zoé Muller"])
+@pytest.mark.parametrize(
+    ("lines", "names", "in_doubt"),
+    [
+        ("jdoe,1\nasmit,2", CLASS, {"asmith"}),
+        ("jdoe,1\nXiang,2", CLASS, {"asmith", "Zoë Müller"}),
+        ("Zoe Muller,1", ["Zoë Müller", "Zoé Muller", "jdoe"], {"Zoë Müller", "Zoé Muller"}),
+        ("jdoe,1\njdoe,2", CLASS, {"jdoe"}),
+        ("jdoe,1\nXiang,0", CLASS, set()),
+    ],
+    ids=["misspelt", "like no other name", "ambiguous", "twice", "unknown but on time"],
+)
+def test_an_unclear_line_withholds_the_grades_that_it_may_be_about(tmp_path, lines, names, in_doubt):
+    assert withheld(warnings_of(tmp_path / "late.csv", f"name,days_late\n{lines}", names, COSTLY)).keys() == in_doubt
 
 
-def test_an_empty_cell_counts_as_on_time_with_a_warning(tmp_path):
-    (tmp_path / "late.csv").write_text("name,days_late\njdoe,\nasmith,0\n")
-    _, said = by_file(tmp_path / "late.csv", rules_from({}), hand_ins(["jdoe", "asmith"]))
-    assert said == [f"{tmp_path / 'late.csv'} does not say when jdoe submitted, so their work counts as on time"]
+@pytest.mark.parametrize(("column", "in_doubt"), [("days_late", set()), ("timestamp", {"jdoe"})])
+def test_no_days_mean_on_time_but_no_time_means_nothing(tmp_path, column, in_doubt):
+    assert withheld(warnings_of(tmp_path / "late.csv", f"name,{column}\njdoe,", CLASS, COSTLY)).keys() == in_doubt
 
 
-@pytest.mark.parametrize(("days_before", "warnings"), [(2, 0), (0, 1)], ids=["same days", "other days"])
-def test_a_list_may_name_those_who_were_graded_before(tmp_path, days_before, warnings):
+def test_a_list_applies_to_those_who_were_graded_before(tmp_path):
     (tmp_path / "late.csv").write_text("name,days_late\njdoe,1\nasmith.zip,2\n")
-    (tmp_path / "before.csv").write_text(f"name,days_late\nasmith,{days_before}\n")
-    by_file(tmp_path / "before.csv", rules_from({}), hand_ins(["asmith"]), before := SemesterRecords())
-    found, said = by_file(tmp_path / "late.csv", rules_from({}), hand_ins(["jdoe"]), before)
-    assert isinstance(found[0].result, Submission)
-    assert found[0].result.days_late == 1
-    assert ["asmith.zip" in text for text in said] == [True] * warnings
+    (tmp_path / "before.csv").write_text("name,days_late\nasmith,0\n")
+    by_file(tmp_path / "before.csv", rules_from({}), hand_ins(["asmith"]), facts := SemesterRecords())
+    by_file(tmp_path / "late.csv", rules_from({}), hand_ins(["jdoe"]), facts)
+    assert {key: by_part["2A"].days_late for key, by_part in facts.work.items()} == {"jdoe": 1, "asmith": 2}
 
 
 def warnings_of(path: Path, content: str | bytes, names: Sequence[str], rules: str = DUE) -> list[str]:
@@ -220,7 +218,7 @@ def warnings_of(path: Path, content: str | bytes, names: Sequence[str], rules: s
         ("name,days_late,Excused,empty\njdoe,1,2,\n", "raftlab ignores column 'Excused'"),
         ("name,days_late,\njdoe,1,ill\n", "raftlab ignores column 3, which has no name"),
         ("name,Status,Last modified (submission),days_late\njdoe,,-,2\n", "raftlab ignores column 'days_late'"),
-        ("name,days_late\njdoe,1\nasmit,0\n", "names asmit, but there is no such submission; check the spelling"),
+        ("name,days_late\njdoe,1\nasmit,0\n", "has no effect, because nobody is called asmit"),
     ],
     ids=["column", "cell", "column added to Moodle's", "name"],
 )
@@ -284,11 +282,8 @@ def test_a_team_is_as_late_as_its_members_and_an_extension_counts_for_all(tmp_pa
     lines = ["Identifier,Full name,Status,Group,Last modified (submission)"]
     lines += ["Participant 11,Ann,3 days late,Red,", "Participant 13,Bob,2 days late,Red,", "Participant 12,Cid,,Blue,"]
     assert late(tmp_path / "list.csv", "\n".join(lines), teams) == {"Red": pytest.approx(2, abs=1e-4)}
-    [said] = warnings_of(tmp_path / "list.csv", "\n".join(lines), teams)
-    assert all(text in said for text in ("the team Red has", "lateness (3 days 1 minute and 2 days 1 minute)"))
     assert late(tmp_path / "list.csv", "team,days_late\nBlue,1\n", teams) == {"Blue": 1}
-    with pytest.raises(UsageError, match=r"the team Red has .* different lateness \(1 day and 0 days\)"):
-        late(tmp_path / "list.csv", "name,team,days_late\nAnn,Red,1\nBob,Red,\n", teams)
+    assert late(tmp_path / "list.csv", "name,team,days_late\nAnn,Red,1\nBob,Red,\n", teams) == {"Red": 1}
 
 
 def test_namesakes_are_told_apart_by_what_else_the_list_says(tmp_path):
@@ -316,8 +311,7 @@ def test_canvas_names_are_met_by_the_students_own(tmp_path, name):
     files = ["müllerzoë_LATE_12346_678902_x.zip", "doejane_12345_678901_x.zip"]
     content = f'name,days_late\n"{name}",2\n'
     if name.startswith("MUE"):
-        with pytest.raises(UsageError, match="there is no submission of MUELLER, zoe"):
-            late(tmp_path / "late.csv", content, files)
+        assert "müllerzoë" in withheld(warnings_of(tmp_path / "late.csv", content, files, COSTLY))
     else:
         assert late(tmp_path / "late.csv", content, files) == {"müllerzoë": 2.0}
 
@@ -325,16 +319,15 @@ def test_canvas_names_are_met_by_the_students_own(tmp_path, name):
 def test_who_is_late_by_canvas_but_not_in_the_list_is_not_graded_as_on_time(tmp_path):
     files = ["müllerzoë_LATE_12346_678902_x.zip", "doejane_LATE_12345_678901_x.zip"]
     rules = "[late]\npercent_per_day = 10"
-    with golden_error():
-        late(tmp_path / "late.csv", "name,days_late\nZoë Müller,1\n", files, rules)
+    said = warnings_of(tmp_path / "late.csv", "name,days_late\nZoë Müller,1\n", files, rules)
+    assert [*withheld(said)] == ["doejane"]
     assert late(tmp_path / "late.csv", "name,days_late\nZoë Müller,1\nJane Doe,0\n", files, rules) == {"müllerzoë": 1.0}
 
 
 def test_who_is_late_by_canvas_is_not_graded_as_on_time():
     files = hand_ins(["müllerzoë_LATE_12346_678902_x.zip", "doejane_12345_678901_x.zip"])
-    golden("\n".join(lateness.by_system(rules_from({}), files)))
-    with golden_error():
-        lateness.by_system(rules_from(tomllib.loads("[late]\npercent_per_day = 10")), files)
+    assert recorded(rules_from({}), files)[1] == []
+    assert [*withheld(recorded(rules_from(tomllib.loads(COSTLY), ["2A"]), files)[1])] == ["müllerzoë"]
 
 
 # ------------------------------------------------------------------ summer time
@@ -361,8 +354,7 @@ NEW_YORK = 'timezone = "America/New_York"\n'
 def test_the_day_on_which_summer_time_ends_is_one_day_or_needs_a_time_zone(tmp_path, content):
     path = tmp_path / "late.csv"
     assert late(path, content, ["ann"], NEW_YORK + AUTUMN) == {"ann": 1}
-    with pytest.raises(UsageError, match="the late days of ann depend on summer time"):
-        late(path, content, ["ann"], AUTUMN)
+    assert "depend on summer time" in withheld(warnings_of(path, content, ["ann"], AUTUMN))["ann"]
 
 
 def test_days_count_from_an_extension_that_the_course_system_knows(tmp_path):
@@ -406,12 +398,10 @@ def test_a_second_of_one_name_is_forgotten_with_the_next_grading():
         assert len(facts.work) == count
 
 
-@pytest.mark.parametrize(("lateness", "warnings"), [("24:00:00", 0), ("72:00:00", 1)])
-def test_a_course_system_with_an_earlier_due_date_is_named(tmp_path, lateness, warnings):
+@pytest.mark.parametrize(("lateness", "in_doubt"), [("24:00:00", []), ("72:00:00", ["ann"])])
+def test_days_from_an_earlier_due_date_of_the_course_system_are_in_doubt(tmp_path, lateness, in_doubt):
     content = f"name,Submission Time,Lateness (H:M:S)\nann,2026-10-02 23:59:00 +0200,{lateness}"
-    assert (
-        sum("an earlier due date" in text for text in warnings_of(tmp_path / "late.csv", content, ["ann"])) == warnings
-    )
+    assert [*withheld(warnings_of(tmp_path / "late.csv", content, ["ann"], COSTLY))] == in_doubt
 
 
 @pytest.mark.parametrize(("first", "last"), [("Cy", ""), ("", "Cy")])
