@@ -3,7 +3,8 @@
     TestScore of each test --score_submission--> SubmissionScore: parts, deduction, total
 
 Each test's points are rounded to hundredths, so every total is the sum of the points that are shown. `one_test_score`
-explains when a test's points are pending or provisional.
+explains when a test's points are pending or provisional. Scores are immutable, so the sums that every table and report
+asks for are cached.
 """
 
 from __future__ import annotations
@@ -57,16 +58,16 @@ class PartScore:
     team: str = ""
     doubts: tuple[Doubt, ...] = ()
 
-    @property
+    @functools.cached_property
     def points(self) -> Decimal:
         """The points of the resolved tests."""
         return _sum(test.points or Decimal(0) for test in self.tests)
 
-    @property
+    @functools.cached_property
     def of(self) -> Decimal:
         return _sum(test.of for test in self.tests)
 
-    @property
+    @functools.cached_property
     def unresolved(self) -> tuple[TestScore, ...]:
         """The tests whose points are pending. It is empty if the instructor has set the part's points by hand."""
         if self.allowed.points is not None:
@@ -78,7 +79,7 @@ class PartScore:
         """Whether there is a submission for this part, or points that were set by hand."""
         return bool(self.submission.digest) or self.allowed.is_by_hand
 
-    @property
+    @functools.cached_property
     def total(self) -> Decimal:
         """The part's points after the late deduction and adjustments. Pending points are not included."""
         return self.total_if(self.points)
@@ -98,7 +99,7 @@ class PartScore:
             points = earned - self.deduction_from(earned)
         return max(Decimal(0), points + self.allowed.adjustment)
 
-    @property
+    @functools.cached_property
     def bounds(self) -> tuple[Decimal, Decimal]:
         """The part's lowest and highest possible total once all its tests are resolved."""
         lowest = _sum(test.lowest for test in self.tests)
@@ -224,7 +225,7 @@ class SubmissionScore:
         """The name under which the work was handed in."""
         return self.parts[0].submission.original or self.name
 
-    @property
+    @functools.cached_property
     def notes(self) -> tuple[str, ...]:
         """Remarks for the student."""
         # Several parts may have the same submission, whose notes are shown only once.
@@ -240,7 +241,7 @@ class SubmissionScore:
                 parts_by_reason.setdefault(reason, []).append(part.part)
         return [f"no points for {', '.join(parts)}: {reason}" for reason, parts in parts_by_reason.items()]
 
-    @property
+    @functools.cached_property
     def tests(self) -> tuple[TestScore, ...]:
         return tuple(test for part in self.parts for test in part.tests)
 
@@ -262,6 +263,8 @@ class SubmissionScore:
 
     def without(self, visibilities: Collection[str]) -> SubmissionScore:
         """Returns a copy without the tests whose visibility is in `visibilities`, so that a report can hide them."""
+        if not any(test.rule.visibility in visibilities for test in self.tests):
+            return self
         parts = []
         shortened = set()
         for part in self.parts:
@@ -274,7 +277,7 @@ class SubmissionScore:
         with_tests = [part for part in parts if part.tests]
         return replace(self, parts=tuple(with_tests or parts), scales=scales)  # a score has at least one part
 
-    @property
+    @functools.cached_property
     def grades(self) -> tuple[Grade, ...]:
         """One grade for each of `scales`. A scale is skipped unless a part is graded, and all points are known."""
         found = []
@@ -313,7 +316,7 @@ class SubmissionScore:
     def of(self) -> Decimal:
         return _sum(part.of for part in self.parts)
 
-    @property
+    @functools.cached_property
     def lateness(self) -> tuple[Late, ...]:
         """One entry for each group of late parts. A part whose points are set by hand has no late deduction."""
         groups: dict[_LateTerms, list[PartScore]] = {}
