@@ -61,11 +61,11 @@ class PartScore:
     @functools.cached_property
     def points(self) -> Decimal:
         """The points of the resolved tests."""
-        return _sum(test.points or Decimal(0) for test in self.tests)
+        return sum_of(test.points or Decimal(0) for test in self.tests)
 
     @functools.cached_property
     def of(self) -> Decimal:
-        return _sum(test.of for test in self.tests)
+        return sum_of(test.of for test in self.tests)
 
     @functools.cached_property
     def unresolved(self) -> tuple[TestScore, ...]:
@@ -75,14 +75,34 @@ class PartScore:
         return tuple(test for test in self.tests if test.unresolved)
 
     @property
+    def has_work(self) -> bool:
+        """Whether there is a submission for this part that was not refused."""
+        return bool(self.submission.digest)
+
+    @property
     def is_graded(self) -> bool:
         """Whether there is a submission for this part, or points that were set by hand."""
-        return bool(self.submission.digest) or self.allowed.is_by_hand
+        return self.has_work or self.allowed.is_by_hand
 
     @functools.cached_property
     def total(self) -> Decimal:
         """The part's points after the late deduction and adjustments. Pending points are not included."""
         return self.total_if(self.points)
+
+    @property
+    def deduction(self) -> Decimal:
+        return self.deduction_from(self.points) if self.allowed.points is None else Decimal(0)
+
+    @property
+    def late_percent(self) -> float:
+        """The percentage of the tests' points that lateness costs, after the extension and the slip days."""
+        days = self.allowed.days_beyond(self.submission.days_late)
+        return float(self.late.taken(Fraction(100), days, self.allowed.slip_days))
+
+    @property
+    def raised_to_zero(self) -> Decimal:
+        """The points that are added because an adjustment would make the total negative."""
+        return self.total - self._adjusted(self.points)
 
     def deduction_from(self, earned: Decimal) -> Decimal:
         """Returns the part's late deduction if its tests earn `earned` points."""
@@ -94,16 +114,19 @@ class PartScore:
 
         Each part is rounded and clamped at 0 separately, so that parts can be uploaded one by one.
         """
+        return max(Decimal(0), self._adjusted(earned))
+
+    def _adjusted(self, earned: Decimal) -> Decimal:
         points = self.allowed.points  # points that are set by hand have no late deduction
         if points is None:
             points = earned - self.deduction_from(earned)
-        return max(Decimal(0), points + self.allowed.adjustment)
+        return points + self.allowed.adjustment
 
     @functools.cached_property
     def bounds(self) -> tuple[Decimal, Decimal]:
         """The part's lowest and highest possible total once all its tests are resolved."""
-        lowest = _sum(test.lowest for test in self.tests)
-        highest = _sum(test.highest for test in self.tests)
+        lowest = sum_of(test.lowest for test in self.tests)
+        highest = sum_of(test.highest for test in self.tests)
         return self.total_if(lowest), self.total_if(highest)
 
 
@@ -119,12 +142,13 @@ class _LateTerms(NamedTuple):
 
 @dataclass(frozen=True)
 class Late:
-    """A submission's late deduction. The submission has `earned` points in `parts`, and loses `deduction` of them."""
+    """A submission's late deduction. It has `earned` points in `parts`, and loses `percent`, which is `deduction`."""
 
     parts: tuple[str, ...]
     days: float
     earned: Decimal
     deduction: Decimal
+    percent: float
     extension: float = 0.0
     slip_days: int = 0
 
@@ -228,14 +252,19 @@ class SubmissionScore:
     @functools.cached_property
     def notes(self) -> tuple[str, ...]:
         """Remarks for the student."""
+        return (*self.submission_notes, *self._notes_on_absent_code())
+
+    @property
+    def submission_notes(self) -> tuple[str, ...]:
         # Several parts may have the same submission, whose notes are shown only once.
-        of_submissions = dict.fromkeys(note for part in self.parts for note in part.submission.notes)
-        return (*of_submissions, *self._notes_on_absent_code())
+        return tuple(dict.fromkeys(note for part in self.parts for note in part.submission.notes))
 
     def _notes_on_absent_code(self) -> list[str]:
         parts_by_reason: dict[str, list[str]] = {}
         for part in self.parts:
             if part.allowed.points is not None:  # the instructor has given the part points by hand
+                continue
+            if part.doubts:  # the work may still turn up
                 continue
             for reason in {test.absent for test in part.tests if test.absent}:
                 parts_by_reason.setdefault(reason, []).append(part.part)
@@ -262,31 +291,39 @@ class SubmissionScore:
         return list(first_of_kind.values())
 
     def without(self, visibilities: Collection[str]) -> SubmissionScore:
-        """Returns a copy without the tests whose visibility is in `visibilities`, so that a report can hide them."""
+        """Returns a copy without the tests whose visibility is in `visibilities`, so that a report can hide them.
+
+        Use the copy only to describe its tests. Its deductions and totals are not those of the student.
+        """
         if not any(test.rule.visibility in visibilities for test in self.tests):
             return self
         parts = []
-        shortened = set()
         for part in self.parts:
             tests = tuple(test for test in part.tests if test.rule.visibility not in visibilities)
             parts.append(replace(part, tests=tests))
-            if len(tests) < len(part.tests):
-                shortened.add(part.part)
-        # A scale converts the points of all tests in its parts, so it does not apply to the rest of a part.
-        scales = tuple(scale for scale in self.scales if shortened.isdisjoint(scale.parts))
         with_tests = [part for part in parts if part.tests]
-        return replace(self, parts=tuple(with_tests or parts), scales=scales)  # a score has at least one part
+        return replace(self, parts=tuple(with_tests or parts))  # a score has at least one part
+
+    def parts_under(self, scale: Scale) -> list[PartScore]:
+        """Returns the parts that `scale` turns into a grade, or [] if it gives no grade.
+
+        It gives none if one of its parts is withheld or is not in this score, or if none of them is graded.
+        """
+        parts = [part for part in self.parts if part.part in scale.parts]
+        if len(parts) < len(scale.parts) or any(part.doubts for part in parts):
+            return []
+        return parts if any(part.is_graded for part in parts) else []
 
     @functools.cached_property
     def grades(self) -> tuple[Grade, ...]:
-        """One grade for each of `scales`. A scale is skipped unless a part is graded, and all points are known."""
+        """One grade for each of `scales` that gives a grade, unless some of its points are pending."""
         found = []
         for scale in self.scales:
-            parts = [part for part in self.parts if part.part in scale.parts]
-            if not any(part.is_graded for part in parts) or any(part.unresolved or part.doubts for part in parts):
+            parts = self.parts_under(scale)
+            if not parts or any(part.unresolved for part in parts):
                 continue
-            total = _sum(part.total for part in parts)
-            of = _sum(part.of for part in parts)
+            total = sum_of(part.total for part in parts)
+            of = sum_of(part.of for part in parts)
             found.append(Grade(scale, total, of))
         return tuple(found)
 
@@ -304,17 +341,22 @@ class SubmissionScore:
         return any(part.doubts for part in self.parts)
 
     @property
+    def certain_slip_days_left(self) -> int | None:
+        """Like `slip_days_left`, but also None while a withheld part may still change their number."""
+        return None if self.is_withheld else self.slip_days_left
+
+    @property
     def is_final(self) -> bool:
         return not (self.unresolved or self.refused or self.is_provisional or self.is_withheld)
 
     @property
     def earned(self) -> Decimal:
         """The points of the resolved tests, before late deductions."""
-        return _sum(part.points for part in self.parts)
+        return sum_of(part.points for part in self.parts)
 
     @property
     def of(self) -> Decimal:
-        return _sum(part.of for part in self.parts)
+        return sum_of(part.of for part in self.parts)
 
     @functools.cached_property
     def lateness(self) -> tuple[Late, ...]:
@@ -330,10 +372,18 @@ class SubmissionScore:
         found = []
         for terms, group in groups.items():
             names = tuple(part.part for part in group)
-            earned = _sum(part.points for part in group)
-            deduction = _sum(part.deduction_from(part.points) for part in group)
-            found.append(Late(names, terms.days, earned, deduction, terms.extension, terms.slip_days))
+            earned = sum_of(part.points for part in group)
+            deduction = sum_of(part.deduction for part in group)
+            percent = group[0].late_percent
+            found.append(Late(names, terms.days, earned, deduction, percent, terms.extension, terms.slip_days))
         return tuple(found)
+
+    @property
+    def certain_lateness(self) -> tuple[Late, ...]:
+        """Like `lateness`, but without the parts whose grade is withheld."""
+        if not self.is_withheld:
+            return self.lateness
+        return replace(self, parts=tuple(part for part in self.parts if not part.doubts)).lateness
 
     @property
     def days_late(self) -> float:
@@ -341,7 +391,7 @@ class SubmissionScore:
 
     @property
     def deduction(self) -> Decimal:
-        return _sum(late.deduction for late in self.lateness)
+        return sum_of(late.deduction for late in self.lateness)
 
     @property
     def by_hand(self) -> Decimal:
@@ -351,13 +401,13 @@ class SubmissionScore:
     @property
     def total(self) -> Decimal:
         """Earned points minus late deductions, with adjustments. Pending points are not included."""
-        return _sum(part.total for part in self.parts)
+        return sum_of(part.total for part in self.parts)
 
     @property
     def bounds(self) -> tuple[Decimal, Decimal]:
         """The lowest and highest possible total once all tests are resolved."""
         of_parts = [part.bounds for part in self.parts]
-        return _sum(lowest for lowest, _ in of_parts), _sum(highest for _, highest in of_parts)
+        return sum_of(lowest for lowest, _ in of_parts), sum_of(highest for _, highest in of_parts)
 
 
 def score_submission(
@@ -392,7 +442,7 @@ def _deduction(late: LateRule, earned: Decimal, days: float, slip_days: int) -> 
     return rounded(late.taken(Fraction(earned), days, slip_days))
 
 
-def _sum(points: Iterable[Decimal]) -> Decimal:
+def sum_of(points: Iterable[Decimal]) -> Decimal:
     return sum(points, Decimal(0))
 
 

@@ -3,26 +3,28 @@
 from __future__ import annotations
 
 import functools
-import math
 import statistics
 from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
-from decimal import Decimal
 from types import MappingProxyType
 from typing import NamedTuple
 
 from tester.base.pages.markup import Markup, join, tag
+from tester.course.grading.doubts import Doubt
 from tester.course.grading.one_test_score import TestScore, percent
-from tester.course.grading.scores import SubmissionScore
+from tester.course.grading.scores import PartScore, SubmissionScore, sum_of
 from tester.course.settings.rounding import shown
 from tester.course.submission.submission import Refusal
 from tester.instructor.results.class_mistakes import FailedRun, Mistake, assignments, mistakes
 from tester.instructor.results.class_table import grade_cells
 from tester.instructor.results.handout_requirements import requirements_for
-from tester.instructor.results.html_elements import Column, anchor, badge, code, link, render, table
-from tester.instructor.results.results_json import exception_sentences, why_no_points
+from tester.instructor.results.html_elements import Column, anchor, badge, code, difference, link, render, table
+from tester.instructor.results.results_json import why_no_points
+from tester.instructor.results.score_distribution import distribution_section, median_card
+from tester.instructor.results.score_sentences import exception_sentences
+from tester.instructor.results.shown_score import ShownScore
 from tester.instructor.results.similar_failures import kinds, verdict_of
 from tester.instructor.results.student_page import failure_folder
-from tester.instructor.results.svg_charts import bar, histogram
+from tester.instructor.results.svg_charts import bar
 from tester.instructor.results.unrun_work import unrun_causes
 from tester.instructor.similar.similar_code import Pair
 from tester.instructor.spreadsheets.safe_text import plain
@@ -31,7 +33,6 @@ from tester.parts import PARTS
 REPORT = "report.html"
 """The file name of a student's page. The file is in the folder submissions/<name>."""
 
-_BINS = 10
 _HARDEST = 8
 _MOST_MISTAKES = 15
 _MOST_NAMES = 8
@@ -72,10 +73,11 @@ def class_page(
     """
     scores = [score for score in everybody if not score.is_trial]
     all_sections = [
+        _Section("Withheld grades", "withheld", _withheld(everybody)),
         _Section("Common mistakes", "mistakes", _mistakes(scores, paths)),
         _Section("Submissions", "submissions", _students(everybody, refusals)),
         _Section("Never ran", "unrun", _unrun(everybody)),
-        _Section("Scores", "scores", _distribution([score for score in scores if not score.refused])),
+        _Section("Scores", "scores", distribution_section(scores)),
         _Section("Parts", "parts", _parts(scores)),
         _Section("Hardest tests", "hardest", _hardest(scores)),
         _Section("Unresolved", "unresolved", _unresolved(everybody)),
@@ -115,22 +117,35 @@ def _cards(scores: Sequence[SubmissionScore], refusals: Sequence[Refusal], missi
     """Returns the key figures at the top of the page. `missing` is the number of students without a submission."""
     refused = [score for score in scores if score.refused]
     cards = {
-        "submissions graded": str(len(scores)),
+        "submissions graded": str(sum(any(part.is_graded for part in score.parts) for score in scores)),
+        "withheld": str(sum(score.is_withheld for score in scores)),
         "refused": str(len(refusals) + len(refused)),
         "never ran": str(sum(bool(unrun_causes(score)) for score in scores)),
         "without a submission": str(missing),
         "with points pending": str(sum(bool(score.unresolved) for score in scores)),
         "late": str(sum(map(_is_late, scores))),
+        **median_card(scores),
     }
-    totals = [score.total for score in scores if not score.refused]
-    if totals:
-        cards["median score"] = f"{shown(statistics.median(totals))} of {shown(scores[0].of)}"
     entries = [tag("div", tag("dt", name), tag("dd", value)) for name, value in cards.items()]
     return tag("dl", *entries, class_="cards")
 
 
 def _is_late(score: SubmissionScore) -> bool:
-    return any(late.days > late.extension for late in score.lateness)
+    return any(late.days > late.extension for late in score.certain_lateness)
+
+
+def _withheld(scores: Sequence[SubmissionScore]) -> list[Markup]:
+    rows = []
+    for score in scores:
+        parts_by_doubt: dict[Doubt, list[str]] = {}
+        for part in score.parts:
+            for doubt in part.doubts:
+                parts_by_doubt.setdefault(doubt, []).append(part.part)
+        for doubt, parts in parts_by_doubt.items():
+            rows.append([_link(score), ", ".join(parts), doubt.evidence, doubt.remedy])
+    caption = "Until you have settled these doubts, the grades are not uploaded, and the scores below leave them out."
+    columns = [Column("submission"), Column("parts", "parts"), Column("evidence", "words"), Column("remedy", "words")]
+    return _table(caption, columns, rows)
 
 
 def _mistakes(scores: Sequence[SubmissionScore], paths: _Paths) -> list[Markup]:
@@ -206,53 +221,26 @@ def _example(mistake: Mistake, paths: _Paths) -> Markup:
     return join([example.first_sentence, tag("p", _name_of(example.test), ": ", reports)])
 
 
-def _distribution(scores: Sequence[SubmissionScore]) -> list[Markup]:
-    """Returns the quartiles of the totals as a sentence, and their histogram."""
-    if not scores or not scores[0].of:
-        return []
-    of = scores[0].of
-    counts = [0] * _BINS
-    for score in scores:
-        place = int(score.total / of * _BINS)
-        counts[min(place, _BINS - 1)] += 1  # the last bin also takes full points, and anything above
-    step = 100 // _BINS
-    edges = [str(edge) for edge in range(0, 101, step)]
-    bins = zip(counts, edges, edges[1:], strict=False)
-    in_words = ", ".join(f"{count} at {low} to {high} %" for count, low, high in bins if count)
-    summary = _quartiles_sentence([score.total for score in scores], of)
-    caption = "Submissions by their percentage of all points, after late deductions and without pending points."
-    label = f"Distribution of scores: {in_words}"
-    return [tag("p", summary), histogram(counts, edges, label=label), tag("p", caption, class_="soft")]
-
-
-def _quartiles_sentence(totals: Sequence[Decimal], of: Decimal) -> str:
-    """States the minimum, the lower quartile, the median, the upper quartile and the maximum of `totals`.
-
-    Each value is one of `totals`, except that the median may lie halfway between two of them.
-    """
-    ordered = sorted(totals)
-    lower = ordered[math.ceil(len(ordered) / 4) - 1]
-    upper = ordered[math.ceil(3 * len(ordered) / 4) - 1]
-    median = statistics.median(ordered)
-    return (
-        f"Of {shown(of)} points: lowest {shown(ordered[0])}, a quarter of the class at or below {shown(lower)}, median "
-        f"{shown(median)}, three quarters at or below {shown(upper)}, highest {shown(ordered[-1])}."
-    )
-
-
 def _parts(scores: Sequence[SubmissionScore]) -> list[Markup]:
-    if not scores:
-        return []
     rows = []
-    for place, part in enumerate(scores[0].parts):
-        of_class = [score.parts[place] for score in scores]
-        tests = [test for scored in of_class for test in scored.tests]
-        full = sum(scored.points == scored.of for scored in of_class)
-        mean = sum((scored.points for scored in of_class), Decimal(0)) / len(of_class)
-        name = f"{part.part} {PARTS.get(part.part, '')}"
-        rows.append([name, *_rate(tests), f"{shown(mean)} of {shown(part.of)}", f"{full} of {len(of_class)}"])
+    for same_part in zip(*(score.parts for score in scores), strict=True):
+        if with_work := [part for part in same_part if part.has_work]:
+            rows.append(_part_row(with_work))
     columns = [Column("part"), *_RATE_COLUMNS, Column("mean points", "number"), Column("full points", "number")]
-    return _table("Mean pass rates of each part's tests. Mean points do not include pending points.", columns, rows)
+    caption = (
+        "The tests' mean pass rates and points, among the students who have work in the part. Mean points do not "
+        "include pending points."
+    )
+    return _table(caption, columns, rows)
+
+
+def _part_row(with_work: Sequence[PartScore]) -> list[str]:
+    first = with_work[0]
+    tests = [test for part in with_work for test in part.tests]
+    full = sum(part.points == part.of for part in with_work)
+    mean = sum_of(part.points for part in with_work) / len(with_work)
+    name = f"{first.part} {PARTS.get(first.part, '')}"
+    return [name, *_rate(tests), f"{shown(mean)} of {shown(first.of)}", f"{full} of {len(with_work)}"]
 
 
 class _TestInClass(NamedTuple):
@@ -262,9 +250,11 @@ class _TestInClass(NamedTuple):
     scores: list[TestScore]
 
 
-def _by_test(scores: Sequence[SubmissionScore]) -> Iterator[_TestInClass]:
-    for same_test in zip(*(score.tests for score in scores), strict=True):
-        yield _TestInClass(_name_of(same_test[0]), [test for test in same_test if not test.absent])
+def _by_test(scores: Sequence[SubmissionScore], is_counted: Callable[[PartScore], bool]) -> Iterator[_TestInClass]:
+    for same_part in zip(*(score.parts for score in scores), strict=True):
+        counted_parts = [part for part in same_part if is_counted(part)]
+        for same_test in zip(*(part.tests for part in counted_parts), strict=True):
+            yield _TestInClass(_name_of(same_test[0]), [test for test in same_test if not test.absent])
 
 
 def _name_of(test: TestScore) -> Markup:
@@ -272,9 +262,12 @@ def _name_of(test: TestScore) -> Markup:
 
 
 def _hardest(scores: Sequence[SubmissionScore]) -> list[Markup]:
-    passing = [score for score in scores if any(test.passed for test in score.tests)]
+    # This asks about each submission and not about each student, so that later work does not change an earlier part.
+    passing_digests = {
+        part.submission.digest for score in scores for part in score.parts if any(test.passed for test in part.tests)
+    }
     by_share = []
-    for test in _by_test(passing):
+    for test in _by_test(scores, lambda part: part.submission.digest in passing_digests):
         share = _share(test.scores)
         if share is not None and share < 1:
             by_share.append((share, test))
@@ -301,7 +294,7 @@ _RESULTS_OF_A_TEST: dict[str, Callable[[TestScore], bool]] = {
 
 def _tests(scores: Sequence[SubmissionScore]) -> list[Markup]:
     rows = []
-    for test in _by_test(scores):
+    for test in _by_test(scores, lambda part: part.has_work):
         counts = [sum(map(has_result, test.scores)) for has_result in _RESULTS_OF_A_TEST.values()]
         rows.append([test.name, *_rate(test.scores), *map(str, counts)])
     columns = [Column("test"), *_RATE_COLUMNS, *(Column(title, "number") for title in _RESULTS_OF_A_TEST)]
@@ -414,6 +407,7 @@ def _students_columns(scores: Sequence[SubmissionScore]) -> list[_StudentsColumn
             for place, part in enumerate(parts)
         ),
         _StudentsColumn(Column("late", "number"), _deduction),
+        *([_StudentsColumn(Column("by hand", "number"), _by_hand)] if any(map(_by_hand, scores)) else []),
         *(_StudentsColumn(Column(title, "number"), functools.partial(_grade, title)) for title in grades),
         _StudentsColumn(Column("notes", "words"), _notes, lambda refusal: plain(refusal.reason)),
     ]
@@ -441,6 +435,8 @@ def _students_caption(scores: Sequence[SubmissionScore]) -> str:
 def _total(score: SubmissionScore) -> Markup:
     if score.refused:
         return badge("refused", "bad")
+    if score.is_withheld:
+        return tag("a", badge("withheld", "doubt"), href="#withheld")
     if score.unresolved:
         low, high = score.bounds
         return badge(f"{shown(low)}–{shown(high)}", "doubt")
@@ -451,11 +447,17 @@ def _total(score: SubmissionScore) -> Markup:
 
 def _points_in_part(place: int, score: SubmissionScore) -> str:
     part = score.parts[place]
+    if not part.has_work:
+        return "–"
     return badge("pending", "doubt") if part.unresolved else shown(part.points)
 
 
 def _deduction(score: SubmissionScore) -> str:
-    return f"−{shown(score.deduction)}" if score.deduction else ""
+    return difference(-score.deduction) if score.deduction and not score.is_withheld else ""
+
+
+def _by_hand(score: SubmissionScore) -> str:
+    return difference(score.by_hand) if score.by_hand and not score.is_withheld else ""
 
 
 def _grade(title: str, score: SubmissionScore) -> str:
@@ -464,7 +466,7 @@ def _grade(title: str, score: SubmissionScore) -> str:
 
 def _notes(score: SubmissionScore) -> Markup:
     notes = [plain(text) for text in (why_no_points(score), *score.notes, score.refused) if text]
-    notes += exception_sentences(score)
+    notes += exception_sentences(ShownScore(score))
     if drafts := _draft_parts(score):
         notes.append(badge(f"draft in {drafts}", "doubt"))
     if score.is_trial:

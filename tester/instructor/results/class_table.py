@@ -2,11 +2,10 @@
 
 from __future__ import annotations
 
-import functools
 import io
 import re
 import zipfile
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Iterable, Sequence
 from typing import Any
 
 from tester.course.grading.one_test_score import TestScore
@@ -15,17 +14,15 @@ from tester.course.settings.point_rules import TestRule
 from tester.course.settings.rounding import shown
 from tester.course.submission.submission import Refusal, Submission
 from tester.instructor.results.results_json import submission_json
-from tester.instructor.spreadsheets.safe_text import cell, csv_text, is_formula, plain
+from tester.instructor.spreadsheets.safe_text import LONGEST, cell, csv_text, is_formula, plain
 
-_PENDING, _REFUSED = "pending", "refused"
+_PENDING, _REFUSED, _WITHHELD = "pending", "refused", "withheld"
 _WHO = ("student", "submission", "handed in as", "status")
-_TEXTS = frozenset((*_WHO, "notes", "refused"))
+_REMARKS = ("notes", "refused", "withheld")
+_TEXTS = frozenset((*_WHO, *_REMARKS))
 """The columns that hold text; the others hold numbers."""
-_EXTRAS: dict[str, Callable[[SubmissionScore], str]] = {
-    "by hand": lambda score: shown(score.by_hand) if score.by_hand else "",
-    "slip days left": lambda score: "" if score.slip_days_left is None else str(score.slip_days_left),
-}
-"""Optional columns at the end of the table. Each appears only if some student has a value in it."""
+_LONGEST_DOUBTS = 32_000
+"""A remedy must not be cut off like other texts, but Excel allows only 32,767 characters in a cell."""
 _WIDTH = 24
 
 
@@ -34,22 +31,44 @@ def _table(
 ) -> list[list[str]]:
     """Returns the header and one row for each submission, sorted by name.
 
-    Points of unresolved tests are shown as `pending` and are not in any sum. A refused submission has no total.
+    Points of unresolved tests are shown as `pending` and are not in any sum. A submission that is refused or whose
+    grade is withheld has no total.
     """
     parts = list(dict.fromkeys(rule.part for rule in rules))
     sums = ["total", "of", "total at least", "total at most", "days late", "late deduction"]
-    head = [*_WHO, *sums, *parts, *(f"{rule.part} {rule.test}" for rule in rules), "notes", "refused"]
-    last = _EXTRAS | {column: functools.partial(_grade, column) for score in scores for column in grade_cells(score)}
-    extras = [column for column, value in last.items() if any(map(value, scores))]
+    numbers = [*sums, *parts, *(f"{rule.part} {rule.test}" for rule in rules)]
+    optional_cells = [_optional_cells(score) for score in scores]
+    titles = dict.fromkeys(title for cells in optional_cells for title in cells)
+    extras = [title for title in titles if any(cells.get(title) for cells in optional_cells)]
     lines = []
-    for score in scores:
+    for score, cells in zip(scores, optional_cells, strict=True):
         names = _names(score.name, score.original, [part.submission for part in score.parts])
-        extra_cells = [last[column](score) for column in extras]
-        lines.append([*names, *_points(score), "; ".join(score.notes), score.refused, *extra_cells])
+        remarks = ["; ".join(score.notes), score.refused, _doubts(score)]
+        lines.append([*names, *_points(score), *remarks, *(cells.get(title, "") for title in extras)])
     for refusal in refusals:
         names = _names(refusal.name, refusal.original, [refusal])
-        lines.append([*names, _REFUSED, *[""] * (len(head) - len(names) - 2), refusal.reason, *[""] * len(extras)])
-    return [[*head, *extras], *sorted(lines, key=lambda line: line[1])]
+        remarks = ["", refusal.reason, ""]
+        lines.append([*names, _REFUSED, *[""] * len(numbers), *remarks, *[""] * len(extras)])
+    return [[*_WHO, *numbers, *_REMARKS, *extras], *sorted(lines, key=lambda line: line[1])]
+
+
+def _optional_cells(score: SubmissionScore) -> dict[str, str]:
+    """Returns the cells of the last columns, each of which appears only if some student has a value in it."""
+    by_hand = shown(score.by_hand) if score.by_hand and not score.is_withheld else ""
+    return {"by hand": by_hand, "slip days left": slip_days_cell(score), **grade_cells(score)}
+
+
+def slip_days_cell(score: SubmissionScore) -> str:
+    left = score.certain_slip_days_left
+    return "" if left is None else str(left)
+
+
+def _doubts(score: SubmissionScore) -> str:
+    return " | ".join(f"{part.part}: {doubt}" for part in score.parts for doubt in part.doubts)
+
+
+def _text(column: str, text: str) -> str:
+    return plain(text, _LONGEST_DOUBTS if column == _WITHHELD else LONGEST)
 
 
 def grade_cells(score: SubmissionScore) -> dict[str, str]:
@@ -64,10 +83,6 @@ def grade_cells(score: SubmissionScore) -> dict[str, str]:
     }
 
 
-def _grade(column: str, score: SubmissionScore) -> str:
-    return grade_cells(score).get(column, "")
-
-
 def _names(name: str, original: str, handed_in: Iterable[Submission | Refusal]) -> list[str]:
     files = dict.fromkeys(work.handed_in for work in handed_in if work.handed_in)
     return [original or name, name, "; ".join(files) or original or name]
@@ -80,8 +95,14 @@ def class_csv(scores: Sequence[SubmissionScore], refusals: Sequence[Refusal], ru
     spreadsheet would treat as a formula.
     """
     head, *rows = _table(scores, refusals, rules)
-    lines = [[cell(text) if column in _TEXTS else text for column, text in zip(head, row, strict=True)] for row in rows]
+    lines = [[_csv_cell(column, text) for column, text in zip(head, row, strict=True)] for row in rows]
     return csv_text([head, *lines]).encode("utf-8-sig")
+
+
+def _csv_cell(column: str, text: str) -> str:
+    if column == _WITHHELD:  # `cell` would cut it off, and `csv_text` escapes its formulas
+        return _text(column, text)
+    return cell(text) if column in _TEXTS else text
 
 
 def class_workbook(
@@ -104,7 +125,7 @@ def class_workbook(
             if not text:
                 continue
             is_number = number > 1 and column not in _TEXTS and text != _PENDING
-            written = sheet.cell(number, place, float(text) if is_number else plain(text))
+            written = sheet.cell(number, place, float(text) if is_number else _text(column, text))
             if not is_number:
                 written.data_type = "s"  # also for =…, which would be a formula
                 written.quotePrefix = is_formula(plain(text))
@@ -130,11 +151,11 @@ def _without_dates(workbook: bytes) -> bytes:
 def _points(score: SubmissionScore) -> list[str]:
     """Returns a row's cells from the status to the last test."""
     low, high = score.bounds
-    if score.refused:
+    if score.refused or score.is_withheld:
         sums = ["", shown(score.of), "", ""]
     else:
         sums = [shown(score.total), shown(score.of), shown(low), shown(high)]
-    lateness = [f"{score.days_late:g}", shown(score.deduction)]
+    lateness = ["", ""] if score.is_withheld else [f"{score.days_late:g}", shown(score.deduction)]
     parts = [shown(part.points) if part.is_graded else "" for part in score.parts]
     tests = [_test(test) if part.is_graded else "" for part in score.parts for test in part.tests]
     return [_status(score), *sums, *lateness, *parts, *tests]
@@ -143,6 +164,8 @@ def _points(score: SubmissionScore) -> list[str]:
 def _status(score: SubmissionScore) -> str:
     if score.refused:
         return _REFUSED
+    if score.is_withheld:
+        return _WITHHELD
     if score.unresolved:
         return _PENDING
     if score.is_provisional:
@@ -157,7 +180,7 @@ def _test(test: TestScore) -> str:
 def class_json(
     scores: Sequence[SubmissionScore], refusals: Sequence[Refusal], course: str, rules: Sequence[TestRule]
 ) -> dict[str, Any]:
-    """Returns the content of class.json: the course's rules, and every submission's results.json."""
+    """Returns the content of class.json: the course's rules, every submission's results.json, and all doubts."""
     return {
         "version": 1,
         "course": course,
@@ -169,4 +192,13 @@ def class_json(
             **{score.name: plain(score.refused) for score in scores if score.refused},
             **{refusal.name: plain(refusal.reason) for refusal in refusals},
         },
+        "withheld": {score.name: _doubts_json(score) for score in scores if score.is_withheld},
     }
+
+
+def _doubts_json(score: SubmissionScore) -> list[dict[str, str]]:
+    return [
+        {"part": part.part, "question": doubt.question.value, "evidence": doubt.evidence, "remedy": doubt.remedy}
+        for part in score.parts
+        for doubt in part.doubts
+    ]

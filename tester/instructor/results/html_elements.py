@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
+from decimal import Decimal
 from typing import NamedTuple
 from urllib.parse import quote
 
@@ -79,8 +80,19 @@ def anchor(test: TestScore) -> str:
 
 def points(test: TestScore) -> Markup:
     """Formats a test's points, such as `3.33 of 5`. If the points are not known yet, shows the badge "pending"."""
-    of = tag("span", f" of {shown(test.of)}", class_="of")
-    return join([badge("pending", "doubt") if test.points is None else shown(test.points), of])
+    return out_of(badge("pending", "doubt") if test.points is None else shown(test.points), test.of)
+
+
+def out_of(figure: str, most: Decimal) -> Markup:
+    return join([figure, tag("span", f" of {shown(most)}", class_="of")])
+
+
+def difference(change: Decimal) -> str:
+    """Formats a change of points, such as `+2`, `−3.5` or `0`."""
+    if not change:
+        return "0"
+    sign = "+" if change > 0 else "\N{MINUS SIGN}"
+    return f"{sign}{shown(abs(change))}"
 
 
 def passes(test: TestScore) -> Markup:

@@ -17,11 +17,19 @@ from tester.course.grading.jobs_and_outcomes import Job
 from tester.course.grading.lost_points import loss_lines
 from tester.course.grading.one_test_score import TestScore
 from tester.course.grading.scores import HOW_TO_FINISH, SubmissionScore
-from tester.course.settings.days_late import shown_days
 from tester.course.settings.point_rules import VISIBILITIES
-from tester.course.settings.rounding import shown
 from tester.course.submission.submission import Refusal
 from tester.instructor.results.recorded_runs import recorded_like
+from tester.instructor.results.score_sentences import days_sentence as days_sentence  # for dry_run.py
+from tester.instructor.results.score_sentences import (
+    exception_sentences,
+    hidden_sentence,
+    pending_sentence,
+    points_sentence,
+    scale_sentence,
+    withheld_sentence,
+)
+from tester.instructor.results.shown_score import ShownScore
 from tester.instructor.results.similar_failures import MOST_KINDS, SimilarFailures, kinds, kinds_of
 from tester.instructor.spreadsheets.safe_text import plain, plain_lines
 
@@ -53,18 +61,21 @@ _FAULT = (
 
 
 def submission_json(score: SubmissionScore, reports: Mapping[Job, bytes] = MappingProxyType({})) -> dict[str, Any]:
-    """Returns the content of results.json for a submission. A test whose points are pending has no score.
+    """Returns the content of results.json for a submission.
+
+    A test whose points are pending has no score, and neither has a submission whose grade is withheld.
 
     Args:
         reports: maps each failing run to its report.txt. Each test quotes one of them, a recorded one if possible.
     """
-    visible = score.without(_NOT_YET_SEEN).tests
+    visible = score.without(_NOT_YET_SEEN)
+    total = {} if score.is_withheld else {"score": float(score.total)}
     return {
-        "score": float(score.total),
+        **total,
         **_COMMON,
-        "output": "\n".join(_summary_lines(score)),
+        "output": "\n".join(_summary_lines(ShownScore(score, _NOT_YET_SEEN), visible)),
         "tests": [
-            _test_json(test, f"{number}.{place}", reports, visible)
+            _test_json(test, f"{number}.{place}", reports, visible.tests)
             for number, part in enumerate(score.parts, 1)
             for place, test in enumerate(sorted(part.tests, key=_is_hidden_at_first), 1)
         ],
@@ -72,25 +83,29 @@ def submission_json(score: SubmissionScore, reports: Mapping[Job, bytes] = Mappi
     }
 
 
-def _summary_lines(score: SubmissionScore) -> list[str]:
-    """Returns the text above the tests. It gives no details of the tests that the student may not see yet."""
-    seen = score.without(_NOT_YET_SEEN)
-    lines = [points_sentence(seen, score)]
-    if seen.shortfall:
-        lines.append(seen.shortfall)
+def _summary_lines(seen: ShownScore, visible: SubmissionScore) -> list[str]:
+    """Returns the text above the tests. `visible` has only the tests that the student may see already."""
+    score = seen.score
+    lines = [withheld_sentence(seen)] if score.is_withheld else []
+    if seen.counted_parts:
+        lines.append(points_sentence(seen))
+    if seen.has_hidden_tests:
+        lines.append(hidden_sentence(seen))
+    if visible.shortfall:
+        lines.append(visible.shortfall)
     elif score.shortfall:
         lines.append(_HIDDEN_SHORTFALL)
-    if why := why_no_points(seen):
+    if why := why_no_points(visible, has_hidden_tests=seen.has_hidden_tests):
         lines.append(why)
-    lines += map(plain, loss_lines(seen))
+    lines += map(plain, loss_lines(visible))
     lines += exception_sentences(seen)
-    lines += grade_sentences(seen)
-    if seen.unresolved:
+    lines += filter(None, map(scale_sentence, seen.grades()))
+    if seen.pending:
         lines.append(pending_sentence(seen))
     if score.refused:
         lines.append(f"cannot be graded: {plain(score.refused)}")
-    lines += map(plain, seen.notes)
-    for sentence, command in seen.warnings():
+    lines += map(plain, score.notes)
+    for sentence, command in visible.warnings():
         lines += [plain(sentence), f"replay: {command}" if command else NO_REPLAY]
     return lines
 
@@ -101,15 +116,21 @@ def _extra_data(score: SubmissionScore) -> dict[str, Any]:
         "digests": {part.part: part.submission.digest for part in score.parts},
         "of": float(score.of),
         "earned": float(score.earned),
-        "late": {"days": score.days_late, "deduction": float(score.deduction)},
     }
+    if not score.is_withheld:
+        data |= _steps_to_total(score)
+    data["final"] = score.is_final and not score.is_partial
+    data["unresolved"] = [test.rule.test for test in score.unresolved]
+    return data
+
+
+def _steps_to_total(score: SubmissionScore) -> dict[str, Any]:
+    data: dict[str, Any] = {"late": {"days": score.days_late, "deduction": float(score.deduction)}}
     if score.by_hand:
         data["by_hand"] = float(score.by_hand)
     if score.slip_days_left is not None:
         data["slip_days_left"] = score.slip_days_left
-    data["final"] = score.is_final and not score.is_partial
     data["total_between"] = [float(bound) for bound in score.bounds]
-    data["unresolved"] = [test.rule.test for test in score.unresolved]
     return data
 
 
@@ -145,31 +166,25 @@ def fault_json(fault: str) -> dict[str, Any]:
     }
 
 
-def points_sentence(seen: SubmissionScore, score: SubmissionScore) -> str:
-    """Returns a text such as `18 of 20 points`, counting only the tests that the student may see.
-
-    `score` is the full score, and `seen` is the same score without the hidden tests.
-    """
-    which = "" if len(seen.tests) == len(score.tests) else " in the tests that are shown"
-    caveat = " (provisional)" if seen.is_provisional else ""
-    return f"{shown(seen.total)} of {shown(seen.of)} points{which}{caveat}"
-
-
-def why_no_points(score: SubmissionScore) -> str:
+def why_no_points(score: SubmissionScore, *, has_hidden_tests: bool = False) -> str:
     """Returns a sentence that explains a score of 0 by quoting the commonest verdict.
 
     Returns "" if some test earned points, or if no run failed.
+
+    Args:
+        has_hidden_tests: whether there are other tests than those in `score`, which may have earned points.
     """
     failures = [failure for test in score.tests for failure in test.failed]
     if score.earned or not failures:
         return ""
+    no_points = "No test that is shown has earned points" if has_hidden_tests else "No test has earned points"
     # A harmless run that costs less than other failures is not the reason for the 0, however often it occurs.
     costly = [run for test in score.tests for run in test.failed if not (run.is_only_risk and test.tally)]
     if 0 < len(costly) < len(failures):
-        return f"No test has earned points. The most common failure at full cost: {kinds(costly)[0].verdict}"
+        return f"{no_points}. The most common failure at full cost: {kinds(costly)[0].verdict}"
     found = kinds(failures)
     which = "The runs failed like this" if len(found) == 1 else "The most common failure"
-    return f"No test has earned points. {which}: {found[0].verdict}"
+    return f"{no_points}. {which}: {found[0].verdict}"
 
 
 def more_kinds(rest: Sequence[SimilarFailures]) -> str:
@@ -177,55 +192,6 @@ def more_kinds(rest: Sequence[SimilarFailures]) -> str:
     runs = sum(len(kind.failures) for kind in rest)
     more = "1 more kind" if len(rest) == 1 else f"{len(rest)} more kinds"
     return f"{more} of failure in {runs} {'run' if runs == 1 else 'runs'}"
-
-
-def exception_sentences(score: SubmissionScore) -> Iterator[str]:
-    """Yields sentences that explain late deductions, the slip days left, and points that the instructor changed."""
-    for late in score.lateness:
-        what = "" if len(late.parts) == len(score.parts) else f"{', '.join(late.parts)}: "
-        taken = f"{shown(late.deduction)} of {shown(late.earned)} points are deducted"
-        yield f"{what}{days_sentence(late.days, late.extension, late.slip_days)}: {taken}"
-    if score.slip_days_left is not None:
-        yield f"slip days left: {score.slip_days_left}"
-    for part in score.parts:
-        allowed, done = part.allowed, []
-        if allowed.points is not None:
-            done.append(f"set the points to {shown(allowed.points)}")
-        if allowed.adjustment:
-            done.append(f"adjusted the points by {signed(allowed.adjustment)}")
-        if done:
-            yield f"{part.part}: the instructor {' and '.join(done)}: {'; '.join(allowed.reasons)}"
-
-
-def grade_sentences(score: SubmissionScore) -> Iterator[str]:
-    """Yields a sentence for each grade that was scaled or capped, such as `2A: 18 of 20 points are 9 of 10 in …`."""
-    for grade in score.grades:
-        most = grade.scale.most(grade.of)
-        if grade.is_cut or most != grade.of:
-            points = f"{shown(grade.total)} of {shown(grade.of)} points"
-            cut = ", its maximum" if grade.is_cut else ""
-            parts = ", ".join(grade.scale.parts)
-            yield f"{parts}: {points} are entered as {shown(grade.value)} of {shown(most)} in the gradebook{cut}"
-
-
-def days_sentence(days: float, extension: float, slip_days: int) -> str:
-    """Returns a text such as `3.5 days late, less an extension of 2 days and 1 slip day`."""
-    less = [f"an extension of {shown_days(extension)}"] if extension else []
-    less += [f"{slip_days} slip {'day' if slip_days == 1 else 'days'}"] if slip_days else []
-    return f"{shown_days(days)} late{', less ' if less else ''}{' and '.join(less)}"
-
-
-def signed(points: Decimal) -> str:
-    return f"{'+' if points > 0 else ''}{shown(points)}" if points else ""
-
-
-def pending_sentence(score: SubmissionScore) -> str:
-    low, high = score.bounds
-    count = len(score.unresolved)
-    tests = "1 test is unresolved" if count == 1 else f"{count} tests are unresolved"
-    whose = "its points are" if count == 1 else "their points are"
-    bounds = f"{shown(low)} to {shown(high)}" if low < high else shown(low)
-    return f"{tests}, since some runs are missing, and {whose} pending: the total will be {bounds} points"
 
 
 def as_bytes(data: object) -> bytes:

@@ -1,4 +1,4 @@
-"""Writes a student's page: the points, what failed, and the commands that repeat the failures."""
+"""Writes a student's page: how the grade comes about, what failed, and the commands that repeat the failures."""
 
 from __future__ import annotations
 
@@ -8,28 +8,23 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from tester.base.pages.markup import Markup, join, tag
 from tester.course.grading.artefacts import NO_REPLAY
 from tester.course.grading.jobs_and_outcomes import Job, Outcome
-from tester.course.grading.lost_points import losses
 from tester.course.grading.one_test_score import TestScore
 from tester.course.grading.scores import PartScore, SubmissionScore
-from tester.course.settings.rounding import shown
 from tester.course.submission.submission import Refusal
+from tester.instructor.results.grade_table import grade_table
 from tester.instructor.results.html_elements import Column, anchor, badge, code, link, passes, points, render, table
+from tester.instructor.results.lost_points_table import lost_points_section
 from tester.instructor.results.recorded_runs import recorded_like
-from tester.instructor.results.results_json import (
-    MOST_QUOTED,
-    exception_sentences,
-    grade_sentences,
-    more_kinds,
-    pending_sentence,
-    points_sentence,
-    why_no_points,
-)
-from tester.instructor.results.similar_failures import MOST_KINDS, SimilarFailures, failing_alike, kinds_of, verdict_of
-from tester.instructor.results.svg_charts import bar
+from tester.instructor.results.results_json import MOST_QUOTED, more_kinds, why_no_points
+from tester.instructor.results.score_sentences import pending_sentence, points_sentence, withheld_sentence
+from tester.instructor.results.shown_score import ShownScore
+from tester.instructor.results.similar_failures import MOST_KINDS, SimilarFailures, failing_alike, kinds_of
 from tester.instructor.spreadsheets.safe_text import plain, plain_lines
 from tester.parts import PARTS
 
 _Describe = Callable[[TestScore, SimilarFailures], Markup]
+
+_HIDDEN = frozenset({"hidden"})
 
 _LABELS = {"timeline.html": "timeline of the run", "report.txt": "report", "history.html": "clients' history"}
 
@@ -61,14 +56,14 @@ def student_page(
         refused_parts: the parts for which the student's work was refused.
     """
     name = plain(score.original)
-    seen = score.without({"hidden"})
-    failing = [test for test in seen.tests if test.failed]
-    body: list[Markup] = [_head(name, course, seen, score), *_notes(seen)]
+    seen = ShownScore(score, _HIDDEN)
+    visible = score.without(_HIDDEN)
+    failing = [test for test in visible.tests if test.failed]
+    body: list[Markup] = [_head(name, course, seen), *_notes(seen, visible)]
     if score.refused:
         body += _remedy(refused_parts)
-    if seen.tests:
-        body += [tag("h2", "Parts"), _parts_table(seen), *_losses(seen)]
-    for part in (part for part in seen.parts if seen.tests and part.submission.digest):
+    body += [tag("h2", "Your grade"), grade_table(seen), *lost_points_section(seen)]
+    for part in (part for part in visible.parts if part.tests and part.has_work):
         body += [tag("h2", f"{part.part}: {PARTS.get(part.part, '')}"), _tests_table(part)]
     if failing:
         body.append(tag("h2", "What failed", id="failed"))
@@ -76,7 +71,7 @@ def student_page(
         describe = functools.partial(_kind, artefacts=artefacts, shown_tests=[first for first, *_ in groups])
         for alike in groups:
             body += _failing_test(alike[0], describe) if len(alike) == 1 else _failing_alike(alike, describe)
-    body += _warnings(seen)
+    body += _warnings(visible)
     body.append(tag("footer", *(tag("p", text) for text in _HOW_TO_READ)))
     return render(f"{name}: results", [tag("main", *body)])
 
@@ -111,25 +106,34 @@ def _remedy(parts: Sequence[str]) -> Iterator[Markup]:
     yield tag("p", "Submit hand-in.zip and nothing else. If the deadline has passed, ask your instructor first.")
 
 
-def _head(name: str, course: str, seen: SubmissionScore, score: SubmissionScore) -> Markup:
+def _head(name: str, course: str, seen: ShownScore) -> Markup:
     titles = [tag("p", course, class_="soft")] if course else []
-    points, _, of = points_sentence(seen, score).partition(" ")
-    total = tag("p", points, " ", tag("small", f"{'' if seen.is_final else 'so far, '}{of}"), class_="score")
-    return tag("header", tag("div", *titles, tag("h1", name)), total, class_="head")
+    return tag("header", tag("div", *titles, tag("h1", name)), tag("p", _headline(seen), class_="score"), class_="head")
 
 
-def _notes(score: SubmissionScore) -> Iterator[Markup]:
+def _headline(seen: ShownScore) -> str:
+    if seen.score.is_withheld:
+        return "grade withheld"
+    if not seen.of and seen.has_hidden_tests:
+        return "results hidden"
+    points, _, of = points_sentence(seen).partition(" ")
+    so_far = "so far, " if seen.pending or seen.is_provisional else ""
+    return join([points, " ", tag("small", so_far, of)])
+
+
+def _notes(seen: ShownScore, visible: SubmissionScore) -> Iterator[Markup]:
+    score = seen.score
     if score.refused:
         yield tag("p", f"Not graded: {plain(score.refused)}", class_="note bad")
-    if why := why_no_points(score):
+    if score.is_withheld:
+        yield tag("p", withheld_sentence(seen), class_="note doubt")
+    if why := why_no_points(visible, has_hidden_tests=seen.has_hidden_tests):
         yield tag("p", why, " ", tag("a", "What failed", href="#failed"), class_="note bad")
-    for sentence in (*exception_sentences(score), *grade_sentences(score)):
-        yield tag("p", sentence, class_="note")
-    if score.is_provisional:
-        yield tag("p", score.shortfall, class_="note doubt")
-    if score.unresolved:
-        yield tag("p", pending_sentence(score), class_="note doubt")
-    for note in score.notes:
+    if seen.is_provisional:
+        yield tag("p", visible.shortfall, class_="note doubt")
+    if seen.pending:
+        yield tag("p", pending_sentence(seen), class_="note doubt")
+    for note in score.submission_notes:
         yield tag("p", plain(note), class_="note")
 
 
@@ -140,36 +144,6 @@ def _warnings(score: SubmissionScore) -> Iterator[Markup]:
     for sentence, command in warnings:
         yield tag("p", plain(sentence), class_="note doubt")
         yield tag("code", command, class_="command", tabindex=0) if command else tag("p", NO_REPLAY, class_="soft")
-
-
-def _parts_table(score: SubmissionScore) -> Markup:
-    rows = []
-    for part in score.parts:
-        pending = join([" ", badge("pending", "doubt")]) if part.unresolved else Markup("")
-        earned = join([shown(part.points), tag("span", f" of {shown(part.of)}", class_="of"), pending])
-        rows.append([f"{part.part} {PARTS.get(part.part, '')}", bar(_share(part)), earned])
-    foot = ["sum", "", join([shown(score.earned), tag("span", f" of {shown(score.of)}", class_="of")])]
-    columns = [Column("part", "test"), Column("", "odds"), Column("points", "number worth")]
-    return table("Points by part, before late deductions and adjustments.", columns, rows, foot, stacked=True)
-
-
-def _losses(score: SubmissionScore) -> Iterator[Markup]:
-    rows = []
-    for loss in losses(score.tests):
-        name = tag("a", code(plain(loss.rule)), href=f"#{anchor(loss.tests[0])}")
-        verdict = tag("p", verdict_of(loss.example), class_="soft")
-        rows.append([join([name, f" in {loss.extent}", verdict]), shown(loss.points)])
-    if rows:
-        caption = (
-            "One bug often fails many tests, so the lost points are grouped by the rule whose violation has cost them."
-        )
-        yield tag("h2", "Where points were lost")
-        columns = [Column("rule, with an example", "test"), Column("points lost", "number worth")]
-        yield table(caption, columns, rows, stacked=True)
-
-
-def _share(part: PartScore) -> float:
-    return float(part.points / part.of) if part.of else 0.0
 
 
 def _tests_table(part: PartScore) -> Markup:

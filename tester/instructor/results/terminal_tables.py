@@ -10,7 +10,8 @@ from rich.text import Text
 from tester.course.grading.scores import SubmissionScore
 from tester.course.settings.course_rules import Rules
 from tester.course.settings.rounding import shown
-from tester.instructor.results.results_json import signed
+from tester.instructor.results.class_table import slip_days_cell
+from tester.instructor.results.score_sentences import signed
 from tester.instructor.results.similar_failures import kinds
 from tester.instructor.spreadsheets.safe_text import plain
 
@@ -28,17 +29,16 @@ def points_table(rules: Rules, scores: Sequence[SubmissionScore]) -> Table:
     for place, score in enumerate(scores):
         points = [shown(part.points) if part.is_graded else "" for part in score.parts]
         more = [cells[place] for cells in extras.values()]
-        table.add_row(
-            Text(plain(score.original)), *points, signed(-score.deduction), *more, _total(score), Text(_failing(score))
-        )
+        late = "" if score.is_withheld else signed(-score.deduction)
+        table.add_row(Text(plain(score.original)), *points, late, *more, _total(score), Text(_failing(score)))
     return table
 
 
 def _optional_columns(scores: Sequence[SubmissionScore]) -> dict[str, list[str]]:
     """Maps the title of each optional column to its cells. A column appears only if some student has a value in it."""
     columns = {
-        "slip days left": ["" if score.slip_days_left is None else str(score.slip_days_left) for score in scores],
-        "by hand": [signed(score.by_hand) for score in scores],
+        "slip days left": [slip_days_cell(score) for score in scores],
+        "by hand": ["" if score.is_withheld else signed(score.by_hand) for score in scores],
     }
     return {title: cells for title, cells in columns.items() if any(cells)}
 
@@ -46,6 +46,8 @@ def _optional_columns(scores: Sequence[SubmissionScore]) -> dict[str, list[str]]
 def _total(score: SubmissionScore) -> str:
     if score.refused:
         return "refused"
+    if score.is_withheld:
+        return "withheld"
     return f"{shown(score.total)} ?" if score.unresolved else shown(score.total)
 
 

@@ -184,8 +184,8 @@ def test_who_has_no_total_is_not_in_the_distribution(tmp_path: Path) -> None:
     write(store, a_course([rule for rule in COURSE.tests if rule.part in ("2A", "2B")]), tmp_path)
     assert _rows(tmp_path)["bob"]["total"] == ""
     page = (tmp_path / "index.html").read_text(encoding="utf-8")
-    assert "<dt>median score</dt><dd>40.5 of 60</dd>" in page
-    assert "lowest 27, a quarter of the class at or below 27, median 40.5," in page
+    assert "<dt>median of 1 complete total</dt><dd>54 of 60</dd>" in page
+    assert "Of 30 points: lowest 27, a quarter at or below 27, median 30," in page
 
 
 def test_all_say_alike_what_a_part_is_worth(tmp_path: Path) -> None:
