@@ -18,7 +18,7 @@ from tester.course.grading.scores import PartScore, SubmissionScore
 from tester.course.settings.rounding import shown
 from tester.course.submission.given_files import own_files
 from tester.course.submission.submission import Refusal, Submission
-from tester.instructor.results.results_json import days_sentence
+from tester.instructor.results.score_sentences import days_sentence
 from tester.instructor.results.unrun_work import REMEDY, foreseen_causes
 from tester.instructor.roster.downloads.one_for_each_student import HandIn
 from tester.instructor.roster.semester_records import SemesterRecords

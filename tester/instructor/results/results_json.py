@@ -20,7 +20,6 @@ from tester.course.grading.scores import HOW_TO_FINISH, SubmissionScore
 from tester.course.settings.point_rules import VISIBILITIES
 from tester.course.submission.submission import Refusal
 from tester.instructor.results.recorded_runs import recorded_like
-from tester.instructor.results.score_sentences import days_sentence as days_sentence  # for dry_run.py
 from tester.instructor.results.score_sentences import (
     exception_sentences,
     hidden_sentence,

@@ -75,9 +75,7 @@ def exceptions_beside(course: Path | None) -> Path | None:
 def extensions_in(path: Path, rules: Rules, part: str) -> list[Allowance]:
     """Returns the extension in each row for `part`, whomever it names. Raises `UsageError` if one is unreadable."""
     rows = [row for row in _table(path, list_bytes(path, "the list")).rows if row.cells.get(EXTENSION)]
-    extensions = [
-        extension_in(row, [part], rules, is_known=lambda _: True) for row in rows if part in _parts_in(row, rules)
-    ]
+    extensions = [extension_in(row, [part], rules) for row in rows if part in _parts_in(row, rules)]
     return [Allowance(extension=days, until=until) for days, until in extensions]
 
 
@@ -122,8 +120,7 @@ class _ExceptionsReader:
             return True
         for key in keys:
             before = self._granted.get(key, {}).get(part, Allowance())
-            stored = self._records.exceptions.get(key, {}).get(part, Allowance())
-            new = _allowance_in(row, part, self._rules, stored)
+            new = _allowance_in(row, part, self._rules)
             if doubt := _granted_twice(row, part, before, new) or self._is_for_team(row, key, part, before, new):
                 self._findings.doubt([key], part, doubt)
             else:
@@ -162,9 +159,8 @@ def _parts_in(row: SheetRow, rules: Rules) -> list[str]:
     return list(dict.fromkeys(parts))
 
 
-def _allowance_in(row: SheetRow, part: str, rules: Rules, stored: Allowance) -> Allowance:
-    """Returns what `row` grants. `stored` is what its student had in the previous command."""
-    extension, until = extension_in(row, [part], rules, is_known=lambda at: at == stored.until or stored.extension > 0)
+def _allowance_in(row: SheetRow, part: str, rules: Rules) -> Allowance:
+    extension, until = extension_in(row, [part], rules)
     points = _points(row, "points")
     adjustment = _points(row, "adjustment")
     reasons = () if points is None and adjustment is None else (_reason_in(row),)

@@ -6,7 +6,7 @@ from dataclasses import replace
 
 from tester.course.grading.doubts import Doubt, Question
 from tester.course.settings.course_rules import Rules
-from tester.instructor.roster.downloads.identity import sender_of, team_spelling_in, team_spellings
+from tester.instructor.roster.downloads.identity import sender_of, team_spelling, team_spelling_in, team_spellings
 from tester.instructor.roster.downloads.late_list import LateLine
 from tester.instructor.roster.downloads.students_in_list import identity_in, name_in
 from tester.instructor.roster.late_lists import Listing
@@ -15,6 +15,7 @@ from tester.instructor.roster.matching import Matcher
 from tester.instructor.roster.newest_work import Work, last_graded
 from tester.instructor.roster.semester_records import SemesterRecords
 from tester.instructor.roster.unknown_names import UnknownNames
+from tester.instructor.roster.whose_work import Counted
 
 type _LinesByAuthor = Mapping[str, list[LateLine]]
 
@@ -82,8 +83,8 @@ def _list_that_applies(
     if work.receipt.is_timed_by_commit:
         return None, []
     source = next((listing for listing, _ in sorted_lists if listing.name == work.receipt.late_list), None)
-    # An instructor who gives an own list on the command line overrules the course system.
-    overrules_exports = source is not None and not source.lines.is_whole_class and not source.is_of_course
+    # An instructor who grades with an own list overrules the course system.
+    overrules_exports = source is not None and not source.lines.is_whole_class
     for listing, lines_by_author in sorted_lists:
         if listing.lines.is_whole_class and overrules_exports:
             continue
@@ -105,7 +106,7 @@ class _LineSorter:
         self._findings = unknown.findings
         [self._part] = rules.parts
         self._counted = matcher.records.whose_work(self._part)
-        self._authors = _AuthorIndex(matcher.records, self._part)
+        self._authors = _AuthorIndex(matcher.records, self._part, self._counted)
         self._seen: set[str] = set()
         """The students whom a list of a higher rank has named."""
 
@@ -152,8 +153,12 @@ class _LineSorter:
             return
         unlisted = {key for key, counted in self._counted.items() if counted.author not in lines_by_author}
         for line in strays:
+            if members := self._authors.members_of(name_in(line.row)):
+                for key in (key for key in members if key not in self._counted):
+                    self._add_student_without_work(listing, line, key, is_graded=False)
+                continue
             is_costly = self._rules.late.percent_per_day and line.days_late(self._rules)
-            self._unknown.add(line.row, self._part, unlisted if is_costly else ())
+            self._unknown.add(line.row, self._part, unlisted if is_costly else (), shows_work=line.shows_submission)
 
     def _without_other_uploads(self, listing: Listing, author: str, lines: list[LateLine]) -> list[LateLine]:
         """Leaves out the teammates' lines that show another upload than that of the member who has handed in."""
@@ -170,9 +175,13 @@ class _LineSorter:
 class _AuthorIndex:
     """Finds the author of graded work by the name of a team or a file, or by the numbers in the file's name."""
 
-    def __init__(self, records: SemesterRecords, part: str) -> None:
+    def __init__(self, records: SemesterRecords, part: str, counted_by_key: Mapping[str, Counted]) -> None:
         self._by_clue: dict[object, str] = {}
         work_by_author = {key: by_part[part] for key, by_part in records.work.items() if part in by_part}
+        self._members = {team_spelling(team.name): team.members for team in records.roster.teams.get(part, ())}
+        for counted in counted_by_key.values():
+            if counted.team is not None:
+                self._by_clue[team_spelling_in(counted.team.name, "")] = counted.author
         for team in records.roster.teams.get(part, ()):
             if team.author in work_by_author:
                 self._by_clue[team_spelling_in(team.name, "")] = team.author
@@ -187,3 +196,6 @@ class _AuthorIndex:
         by_name = (name, *team_spellings(name)) if name else ()
         clues = (*by_name, *line.uploads, *identity_in(line.row).ids)
         return next((self._by_clue[clue] for clue in clues if clue in self._by_clue), "")
+
+    def members_of(self, team: str) -> list[str]:
+        return self._members.get(team_spelling(team), [])

@@ -70,7 +70,7 @@ class LateLists:
                 self._keep(part, name, reading)
 
     def offer(self, gradebook: Path, parts: Collection[str]) -> None:
-        """Adds the gradebook of an upload, if it is a version of a list that the part was graded with."""
+        """Adds the gradebook of an upload, if it is a newer version of the part's list, or the part has no times."""
         reading = read_list(gradebook, "")
         if not is_worksheet_with_times(gradebook, reading.content):
             return
@@ -78,7 +78,9 @@ class LateLists:
         for part in parts:
             saved_by_name = self._records.late_lists.get(part, {})
             is_graded_with_one = any(is_worksheet_with_times(gradebook, it.content) for it in saved_by_name.values())
-            if is_graded_with_one and replaces(reading, saved_by_name.get(name)):
+            work = (by_part[part] for by_part in self._records.work.values() if part in by_part)
+            has_no_times = not self._of_course.get(part) and all(own.receipt.is_untimed for own in work)
+            if (is_graded_with_one or has_no_times) and replaces(reading, saved_by_name.get(name)):
                 # The next upload may use this path for another part.
                 self._keep(part, name, SavedList("", reading.content, reading.saved_at))
 

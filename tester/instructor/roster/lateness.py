@@ -56,6 +56,10 @@ def _about_time(work: Submission, due: datetime.datetime, rules: Rules) -> Doubt
 
 def _about_extensions(work: Submission, grant: Allowance, due: float | None) -> Doubt | None:
     arrival = work.arrival
+    until = grant.until or arrival.until
+    if until and due and until < due and arrival.days_late(work.days_late, due, None):
+        # The date may be mistyped. If the due date has only been postponed past it, the extension is needless.
+        return Doubt(Question.EXCEPTION, "the extension ends before the due date", "correct or remove the extension")
     if (grant.extension or grant.until) and (arrival.extension or arrival.until):
         places = "the exceptions and the list of late work"
     # A new deadline replaces the course system's extension, but a number of days would be added to it.

@@ -5,7 +5,7 @@ the facts, the rules, the runs, the findings --derive--> which work counts, its 
 
 import datetime
 from collections import defaultdict
-from collections.abc import Callable, Collection, Mapping, Sequence, Set
+from collections.abc import Callable, Collection, Iterator, Mapping, Sequence, Set
 from dataclasses import dataclass, field, replace
 
 from msgspec import structs
@@ -24,7 +24,7 @@ from tester.instructor.roster.lateness import doubts_about_lateness
 from tester.instructor.roster.newest_work import Work, doubt_about_order
 from tester.instructor.roster.semester_records import SemesterRecords
 from tester.instructor.roster.slip_days import doubts_about_slip_days
-from tester.instructor.roster.whose_work import Counted, doubts_about_teams
+from tester.instructor.roster.whose_work import Counted, doubts_about_teams, teammates_without_work
 
 Outcomes = Callable[[str], Sequence[Outcome]]
 """A function that takes a submission's digest, and returns the outcomes of that submission's runs."""
@@ -131,20 +131,34 @@ def _doubts_by_row(
     for part, by_key in counted.items():
         has_list = part in records.team_lists
         about_teams = doubts_about_teams(records.roster, records.work, part, by_key, has_list=has_list)
-        for key in records.roster.students:
+        teammates = teammates_without_work(records.roster, part, by_key, has_list=has_list)
+        for key, student in records.roster.students.items():
             entry = by_key.get(key)
             grant = records.exceptions.get(key, {}).get(part, Allowance())
+            if entry is None and student.is_team:
+                continue  # its members have the rows
             doubts = [*findings.doubts.get((key, part), ()), about_teams.get(key)]
-            if entry is not None and entry.row == key:
+            if entry is None:  # work that a teammate may have handed in would be the team's
+                of_teammates = (
+                    doubt for other in teammates.get(key, ()) for doubt in findings.doubts.get((other, part), ())
+                )
+                doubts += (doubt for doubt in of_teammates if doubt.question is Question.UNGRADED_WORK)
+            elif entry.row == key:
                 doubts += findings.doubts.get((entry.author, part), ())
-                doubts.append(doubt_about_order(records.hand_ins[entry.author][part]))
-                if isinstance(entry.work, Submission):
-                    doubts += doubts_about_lateness(entry.work, grant, rules, part)
+                doubts += _about_work(records, entry, grant, rules, part)
             is_set = grant.points is not None
             if kept := [doubt for doubt in doubts if doubt and (not is_set or doubt.question in _ABOUT_EXCEPTIONS)]:
                 row = key if entry is None or is_set else entry.row
                 doubts_by_row[row][part] = tuple(dict.fromkeys([*doubts_by_row[row].get(part, ()), *kept]))
     return doubts_by_row
+
+
+def _about_work(
+    records: SemesterRecords, counted: Counted, grant: Allowance, rules: Rules, part: str
+) -> Iterator[Doubt | None]:
+    yield doubt_about_order(records.hand_ins[counted.author][part])
+    if isinstance(counted.work, Submission):
+        yield from doubts_about_lateness(counted.work, grant, rules, part)
 
 
 def _with_doubt(total: SubmissionScore, part: str, doubt: Doubt) -> SubmissionScore:

@@ -18,7 +18,7 @@ from tester.course.settings.course_file import Course
 from tester.course.settings.instructor_table import InstructorTable
 from tester.course.submission.submission_names import alike, safe_name
 from tester.instructor.roster.downloads.students_in_list import name_in
-from tester.instructor.roster.findings import Findings
+from tester.instructor.roster.findings import ANYBODY, Findings
 from tester.instructor.roster.matching import Unclear, near, similar_names
 from tester.instructor.roster.names_in_part import NamesInPart
 from tester.instructor.roster.roster import Roster
@@ -81,15 +81,15 @@ class UnknownNames:
         self._titles = roster.titles()
         self._have_left = {alike(key) for key in roster.retired}
 
-    def add(self, row: SheetRow, part: str, affected: Collection[str]) -> None:
-        """Doubts the grades that `row` may be meant for. It would change those with the roster keys `affected`."""
+    def add(self, row: SheetRow, part: str, affected: Collection[str], *, shows_work: bool = False) -> None:
+        """Doubts the grades that `row` may be meant for.
+
+        Args:
+            affected: the roster keys of the students whose grades the row would change.
+            shows_work: whether the row would show that a student without graded work has submitted some.
+        """
         name = name_in(row)
         if alike(safe_name(name)) in self._have_left or self.others.know(row, part):
-            return
-        key_by_title = {self._titles[key]: key for key in affected if key in self._titles}
-        if not key_by_title:
-            hint = near(name, self._titles.values())
-            self.findings.notes.append(f"{row.where} has no effect, because nobody is called {name}{hint}")
             return
         doubt = Doubt(
             Question.WHO,
@@ -97,5 +97,12 @@ class UnknownNames:
             "correct the name; if it is right, first grade that student's work or section, or add the student to the "
             "class list",
         )
+        if shows_work:
+            self.findings.against_zero[ANYBODY, part] = doubt
+        key_by_title = {self._titles[key]: key for key in affected if key in self._titles}
+        if not key_by_title:
+            hint = near(name, self._titles.values())
+            self.findings.notes.append(f"{row.where} has no effect, because nobody is called {name}{hint}")
+            return
         suspects = similar_names(name, key_by_title) or key_by_title
         self.findings.doubt((key_by_title[title] for title in suspects), part, doubt)

@@ -68,11 +68,9 @@ def doubts_about_teams(
     doubts: dict[str, Doubt] = {}
     for team in (team for team in roster.teams.get(part, ()) if team.is_shared):
         doubts |= _about_members(team, work.get(team.author, {}).get(part), counted)
-    if has_list:
-        return doubts
-    earlier = max((other for other in roster.teams if other < part), default="")
     with_team = roster.teams_in(part)
-    for team in (team for team in roster.teams.get(earlier, ()) if team.is_shared):
+    earlier, earlier_teams = _earlier_teams(roster, part, has_list=has_list)
+    for team in earlier_teams:
         if any(key in counted and key not in with_team for key in team.members):
             doubt = Doubt(
                 Question.WHO,
@@ -81,6 +79,23 @@ def doubts_about_teams(
             )
             doubts |= {key: doubt for key in team.members if key not in counted and key not in with_team}
     return doubts
+
+
+def teammates_without_work(
+    roster: Roster, part: str, counted: Mapping[str, Counted], *, has_list: bool
+) -> dict[str, list[str]]:
+    """Maps each member of a team to the members who have no work. The arguments are as for `doubts_about_teams`."""
+    _, earlier_teams = _earlier_teams(roster, part, has_list=has_list)
+    teammates: dict[str, list[str]] = {}
+    for team in (*earlier_teams, *roster.teams.get(part, ())):
+        teammates |= dict.fromkeys(team.members, [key for key in team.members if key not in counted])
+    return teammates
+
+
+def _earlier_teams(roster: Roster, part: str, *, has_list: bool) -> tuple[str, list[Team]]:
+    """Returns the last part with teams before `part`, and its teams that may still hold."""
+    earlier = "" if has_list else max((other for other in roster.teams if other < part), default="")
+    return earlier, [team for team in roster.teams.get(earlier, ()) if team.is_shared]
 
 
 def _about_members(team: Team, teams_work: Work | None, counted: Mapping[str, Counted]) -> dict[str, Doubt]:

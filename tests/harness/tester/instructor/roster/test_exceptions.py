@@ -193,7 +193,6 @@ def test_a_line_names_a_team_or_one_member_where_moodle_has_a_folder_for_each(tm
         ("ann,2X,1,,,\n", "the part is '2X'"),
         ("ann,,1,,,\n", "the part is ''"),
         ("ann,2A,-1,,,\n", "ends before the due date"),
-        ("ann,2A,2026-10-01 20:00,,,\n", "ends before the due date"),
     ],
 )
 def test_an_invalid_line_stops_the_grading(tmp_path, course, lines, error):

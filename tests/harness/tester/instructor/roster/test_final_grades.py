@@ -146,6 +146,14 @@ def test_days_are_not_added_to_an_extension_from_the_course_system(course):
     assert course.upload("2A", sheet).lines[1][-1] == "90"
 
 
+def test_an_extension_that_ends_before_the_due_date_withholds_only_late_work(course):
+    course.write("exceptions.csv", "name,part,extension\nAnn,2A,2024-05-03 18:00\nBo,2A,2024-05-03 18:00")
+    said = course.grade("2A", [ANN, File("Bo")], submitted="name,days_late\nAnn,2")
+    assert ([*withheld(said)], course.totals()) == (["Ann"], {"Bo": 100})
+    course.write("exceptions.csv", "name,part,extension\nAnn,2A,2025-05-03 18:00")
+    assert course.upload("2A", BOOK).lines[1] == ("Ann", "100")
+
+
 def test_an_extension_may_have_an_exponent(course):
     course.grade("2A", [ANN], submitted="name,days_late,extension\nAnn,3,1E+00")
     assert course.totals() == {"Ann": 80}
@@ -216,7 +224,7 @@ def test_different_grades_in_a_canvas_group_need_the_setting(course, line, has_t
     course.write("exceptions.csv", f'name,part,extension,points,adjustment,reason\n"Booth, Bo",2A,{line}')
     if not has_teams and not line.startswith(",0"):
         filled = course.upload("2A", CANVAS)
-        assert (filled.count, "graded like one student" in withheld(filled.left_out)["red"]) == (0, True)
+        assert (filled.count, "graded like one student" in withheld(filled.left_out)["Red"]) == (0, True)
         return
     filled = course.upload("2A", CANVAS)
     assert (filled.count, "each student individually" in withheld(filled.left_out)["Ames, Ann"]) == (0, True)
