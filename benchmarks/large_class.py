@@ -15,8 +15,8 @@ from unittest import mock
 
 from tester.instructor.grade import command as grade
 from tester.instructor.roster.migrate import open_grading
-from tester.instructor.roster.standings import Points, derive
 from tester.instructor.roster.semester_records import SemesterRecords, stored_course
+from tester.instructor.roster.standings import Points, derive
 from tester.parts import PARTS
 from tests.harness.tester.instructor.roster.course_systems import Assignment, Canvas, Person, Sent, table, time_of
 from tests.harness.tester.instructor.roster.plain_term import DAY

@@ -18,6 +18,7 @@ class Receipt(msgspec.Struct, frozen=True, omit_defaults=True):
         is_timed_by_commit: whether the time is that of a commit, in which case no list applies.
         late_list: the name of the list of late work that applies, or "".
         listed_time: the time of submission as that list writes it, which does not depend on the course's time zone.
+        submitted_by: a time by which the instructor had the files, or 0 if none is known.
     """
 
     first_grading: int = 0
@@ -31,3 +32,4 @@ class Receipt(msgspec.Struct, frozen=True, omit_defaults=True):
     is_timed_by_commit: bool = False
     late_list: str = ""
     listed_time: str = ""
+    submitted_by: float = 0.0

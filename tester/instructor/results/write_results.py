@@ -141,7 +141,7 @@ def _fingerprint(records: SemesterRecords, rules: Rules, points: Points) -> str:
     times = [(part.deadline, part.submitted_at, part.team) for score in points.scores.values() for part in score.parts]
     refusals = [(refusal.name, refusal.original, refusal.reason) for refusal in points.refusals]
     shown = rules.as_json(), rows, parts, times, refusals, missing_students(records, points)
-    return hashlib.sha256(msgspec.json.encode(shown, order="deterministic")).hexdigest()
+    return hashlib.sha256(ascii(msgspec.to_builtins(shown, order="deterministic")).encode()).hexdigest()
 
 
 def report_files(score: SubmissionScore, store: Store, course: str, refused_parts: Sequence[str]) -> dict[str, bytes]:

@@ -163,7 +163,7 @@ class _LineSorter:
     def _without_other_uploads(self, listing: Listing, author: str, lines: list[LateLine]) -> list[LateLine]:
         """Leaves out the teammates' lines that show another upload than that of the member who has handed in."""
         own_times = {line.listed_time for line in lines if line.is_about_own_work and line.has_work}
-        if not own_times or not listing.lines.is_whole_class:
+        if not own_times:
             return lines
         others = [line for line in lines if line.has_work and line.listed_time not in own_times]
         if others:

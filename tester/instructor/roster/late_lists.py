@@ -64,8 +64,10 @@ class LateLists:
                 saved_by_name[name].place = ""
         for part in parts:
             self._given.add((part, name))
-            reading = read_list(path, _OPTION)
             last = self._records.late_lists.get(part, {}).get(name)
+            if last and name == self._name_in_course(part) and not path.exists():
+                continue  # its last reading applies
+            reading = read_list(path, _OPTION)
             if replaces(reading, last) or (last and not last.place):
                 self._keep(part, name, reading)
 

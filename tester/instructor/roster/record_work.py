@@ -80,8 +80,9 @@ class Delivery:
         return is_replaced and (isinstance(known, Refusal) or self.earns_nothing(known, part))
 
     def _first_seen(self, hand_in: HandIn, key: str, part: str, counted: Work | None) -> Work:
-        grading, saved, owner = self.records.gradings, hand_in.saved_at, _owner(hand_in)
+        grading, saved, owner = self.records.gradings, hand_in.saved.at, _owner(hand_in)
         receipt = Receipt(grading, grading, 0, saved, saved, owner.upload, owner.is_late, is_untimed=True)
+        receipt = structs.replace(receipt, submitted_by=_submitted_by(hand_in))
         if counted is None:
             return replace(hand_in.result, receipt=receipt)
         is_given_alone = not hand_in.among and (self.is_single or not hand_in.owners)
@@ -98,17 +99,18 @@ class Delivery:
         """Returns the instructor's copy with the time of the `upload`, and with the name that its report needs."""
         grading = self.records.gradings
         receipt = structs.replace(
-            upload.receipt, first_grading=grading, last_grading=grading, chosen_in=grading, last_saved=hand_in.saved_at
+            upload.receipt, first_grading=grading, last_grading=grading, chosen_in=grading, last_saved=hand_in.saved.at
         )
         return _in_place_of(upload, hand_in, receipt)
 
     def _seen_again(self, hand_in: HandIn, known: Work, *, is_chosen: bool) -> Work:
         grading = self.records.gradings
         receipt = structs.replace(known.receipt, last_grading=grading)
+        receipt = structs.replace(receipt, submitted_by=max(receipt.submitted_by, _submitted_by(hand_in)))
         if is_chosen:
             receipt = structs.replace(receipt, chosen_in=grading)
-        if hand_in.saved_at >= receipt.last_saved:  # an older copy of the download says nothing new
-            receipt = structs.replace(receipt, last_saved=hand_in.saved_at)
+        if hand_in.saved.at >= receipt.last_saved:  # an older copy of the download says nothing new
+            receipt = structs.replace(receipt, last_saved=hand_in.saved.at)
             if _owner(hand_in).is_late is not None:
                 receipt = structs.replace(receipt, is_marked_late=_owner(hand_in).is_late)
         return _in_place_of(known, hand_in, receipt)
@@ -132,6 +134,10 @@ def _in_place_of(stored: Work, hand_in: HandIn, receipt: Receipt) -> Work:
     """Returns the files of `hand_in` with the time of the `stored` work."""
     name = stored.handed_in if _lacks_system_name(hand_in, stored) else hand_in.result.handed_in
     return replace(hand_in.result, handed_in=name, arrival=stored.arrival, days_late=stored.days_late, receipt=receipt)
+
+
+def _submitted_by(hand_in: HandIn) -> float:
+    return hand_in.saved.by if hand_in.committed_at is None else 0.0  # fetching a repository may change no file
 
 
 def _owner(hand_in: HandIn) -> Owner:

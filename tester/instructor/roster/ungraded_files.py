@@ -7,7 +7,7 @@ from tester.course.grading.doubts import Doubt, Question
 from tester.instructor.roster.downloads.identity import identity_of
 from tester.instructor.roster.downloads.one_for_each_student import HandIn
 from tester.instructor.roster.downloads.read_download import take_all
-from tester.instructor.roster.downloads.saved_time import saved_at
+from tester.instructor.roster.downloads.saved_time import saved
 from tester.instructor.roster.findings import ANYBODY, Findings
 from tester.instructor.roster.matching import Matcher
 from tester.instructor.roster.record_work import stored_as, was_repaired
@@ -21,8 +21,8 @@ def find_ungraded_files(matcher: Matcher, download: Path, findings: Findings) ->
     records, [part] = matcher.records, matcher.parts
     if part not in records.downloads or not download.exists():
         return
-    saved = saved_at(download)
-    if saved <= records.downloads[part]:
+    saved_at = saved(download).at
+    if saved_at <= records.downloads[part]:
         return
     hand_ins = _files_in(download, part)
     identities = [*map(identity_of, hand_ins)]
@@ -43,7 +43,7 @@ def find_ungraded_files(matcher: Matcher, download: Path, findings: Findings) ->
         if not authors:
             findings.against_zero[ANYBODY, part] = doubt
     if is_all_graded:  # reading a class takes long, so the next command need not repeat it
-        records.downloads[part] = saved
+        records.downloads[part] = saved_at
 
 
 def _files_in(download: Path, part: str) -> list[HandIn]:
@@ -57,5 +57,5 @@ def _files_in(download: Path, part: str) -> list[HandIn]:
 
 def _is_graded_or_older(hand_in: HandIn, records: SemesterRecords, key: str, part: str) -> bool:
     hand_ins = records.hand_ins_of(key, part)
-    is_older = any(work.receipt.last_saved >= hand_in.saved_at for work in hand_ins)
+    is_older = any(work.receipt.last_saved >= hand_in.saved.at for work in hand_ins)
     return is_older or stored_as(hand_in, hand_ins) is not None or was_repaired(hand_in, records, key, part)

@@ -88,7 +88,8 @@ def teammates_without_work(
     _, earlier_teams = _earlier_teams(roster, part, has_list=has_list)
     teammates: dict[str, list[str]] = {}
     for team in (*earlier_teams, *roster.teams.get(part, ())):
-        teammates |= dict.fromkeys(team.members, [key for key in team.members if key not in counted])
+        without_work = [key for key in team.members if key not in counted]
+        teammates |= dict.fromkeys(team.members, without_work)
     return teammates
 
 

@@ -7,12 +7,13 @@ the names in the download. A later step matches those names with the roster.
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 
 from tester.course.submission.one_of_several import choose
 from tester.course.submission.submission import Refusal, Submission
 from tester.course.submission.submission_names import readable, safe_name
 from tester.instructor.platforms.owner import Owner
+from tester.instructor.roster.downloads.saved_time import Saved
 
 
 @dataclass(frozen=True)
@@ -26,7 +27,7 @@ class HandIn:
             submission itself on the command line.
         handed_in: the name of the submission's file or folder.
         owners: the authors, according to the course system. Empty if the file is not from a course system's download.
-        saved_at: when the instructor saved the submission, or the archive that has it, in seconds since 1970.
+        saved: when the instructor saved the submission, or the archive that has it.
     """
 
     result: Submission | Refusal
@@ -34,7 +35,7 @@ class HandIn:
     among: str = ""
     handed_in: str = ""
     owners: tuple[Owner, ...] = ()
-    saved_at: float = 0.0
+    saved: Saved = field(default_factory=Saved)
 
     @property
     def original(self) -> str:

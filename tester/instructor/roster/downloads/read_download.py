@@ -51,7 +51,7 @@ from tester.instructor.platforms.owner import Owner
 from tester.instructor.roster.downloads.class_archives import ClassArchive
 from tester.instructor.roster.downloads.download_names import is_download, owners_in
 from tester.instructor.roster.downloads.one_for_each_student import HandIn, one_for_each_student
-from tester.instructor.roster.downloads.saved_time import saved_at
+from tester.instructor.roster.downloads.saved_time import saved
 from tester.instructor.roster.downloads.upload_hash import upload_hash
 from tester.parts import PACKAGES, packages_of
 
@@ -133,10 +133,10 @@ def _take_argument(argument: str, parts: Collection[str], until: Deadlines) -> I
         hand_ins = list(_take_file(path, parts, is_one=bool(owners), is_alone=True))
     else:
         hand_ins = [HandIn(take_folder(path, parts=parts))]
-    time_of = cache(saved_at)
+    time_of = cache(saved)
     for submission in hand_ins:
         hand_in = _with_upload_hash(_with_owners(submission, place.name, owners), path)
-        yield replace(hand_in, saved_at=time_of(_place_of(hand_in, path)))
+        yield replace(hand_in, saved=time_of(_place_of(hand_in, path)))
 
 
 def _place_of(hand_in: HandIn, argument: Path) -> Path:
