@@ -151,7 +151,8 @@ class Moodle(Folders):
     def gradebook(self, of: Assignment) -> str:
         return self.late_list(of, "export", ())
 
-    team_list = gradebook
+    def team_list(self, of: Assignment) -> str:
+        return self.gradebook(of) if of.teams else super().team_list(of)
 
 
 class Canvas(Folders):

@@ -60,19 +60,6 @@ class PlainTerm:
         self.replaced.setdefault((row, part), set()).add(old.number)
         self.work[row, part] = replace(old, number=number, points=points)
 
-    def is_outdated(self, part: str, download: dict[Row, Work]) -> bool:
-        """Whether `download` has other work than was graded, although it was not submitted later."""
-        for row, work in download.items():
-            old = self.work.get((row, part))
-            if old is None or work.number == old.number or work.number in self.replaced.get((row, part), ()):
-                continue
-            if old.at is None or work.at is None:
-                if work.file is not None and work.file < old.file:
-                    return True
-            elif work.at < old.at or (work.at == old.at and None not in (work.points, old.points)):
-                return True
-        return False
-
     def grade(self, part: str, download: dict[Row, Work], *, only: bool) -> None:
         """The download that is graded last counts, but for what was replaced. The same work again changes nothing."""
         for row, its in list(self.work):

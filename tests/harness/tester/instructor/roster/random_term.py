@@ -118,9 +118,10 @@ class RandomTerm:
         files = [*of.sent.values()]
         if not files:
             return
-        self.shares_teams |= self.system != "Gradescope" and self.chance(0.05)
-        is_stored = last and last.teams == of.teams and all((it, part) in self.model.shared for it in of.teams.values())
-        teams = bool(self.shares_teams and of.teams) and not (is_stored and self.chance(0.7))
+        self.shares_teams |= self.system != "Gradescope" and all(self.teams.values()) and self.chance(0.2)
+        are_shared = of.teams and all((it, part) in self.model.shared for it in of.teams.values())
+        is_stored = are_shared and last and last.teams == of.teams
+        teams = self.shares_teams and any(self.teams.values()) and not (is_stored and self.chance(0.7))
         only = self.chance(0.1) and self.term.seen.keys() <= of.people.keys()
         self.term.grade(of, files, kind, teams=teams, listed=only or self.chance(0.1), only=only)
         self.last_graded[part] = of
