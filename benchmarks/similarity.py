@@ -8,7 +8,8 @@ from __future__ import annotations
 from pathlib import Path
 
 from tester.instructor.samples.planted_changes import CORRECT, ChangedSolution
-from tester.instructor.similar.similar_code import Comparison, Work, pairs_in, skeleton_and_reference
+from tester.instructor.similar.pairs import Comparison, Work, pairs_in
+from tester.instructor.similar.similar_code import skeleton_and_reference
 
 ROOT = Path(__file__).parent.parent
 
@@ -55,7 +56,7 @@ def main() -> None:
         if not pairs:
             print("  no pair shares enough code to be compared")
         for pair in pairs[:3]:
-            print(f"  {pair.percent:3}%  {pair.first} and {pair.second}")
+            print(f"  {pair.percent:3}%  {pair.title}")
 
 
 if __name__ == "__main__":

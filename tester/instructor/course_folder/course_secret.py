@@ -37,6 +37,7 @@ The folder is deleted after the grading, so its name must not clash with a folde
 _RESULTS = (
     "grades*.sqlite*", "grades.lock", f"{PASSED_RUNS}*", "class.csv", "class.xlsx", "class.json", "students.csv",
     "index.html", "made.json", "made.log", "submissions", "results-json", "kept-edits", REPLAYED, SOURCES, WORK,
+    "similar-code",
 )  # fmt: skip
 """What git must ignore in --out. That folder may also have files of the user's, so `*` would be too much."""
 _OUTPUTS = ("autograder.zip", "[0-9][A-Z]/upload.*", "[0-9][A-Z]/upload-before*")

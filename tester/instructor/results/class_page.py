@@ -23,10 +23,11 @@ from tester.instructor.results.score_distribution import distribution_section, m
 from tester.instructor.results.score_sentences import exception_sentences
 from tester.instructor.results.shown_score import ShownScore
 from tester.instructor.results.similar_failures import kinds, verdict_of
+from tester.instructor.results.similar_section import similar_section
 from tester.instructor.results.student_page import failure_folder
 from tester.instructor.results.svg_charts import bar
 from tester.instructor.results.unrun_work import unrun_causes
-from tester.instructor.similar.similar_code import Pair
+from tester.instructor.similar.similar_code import FlaggedPairs
 from tester.instructor.spreadsheets.safe_text import plain
 from tester.parts import PARTS
 
@@ -37,7 +38,7 @@ _HARDEST = 8
 _MOST_MISTAKES = 15
 _MOST_NAMES = 8
 _MOST_TESTS = 3
-_MOST_PAIRS = 50
+_NO_PAIRS = FlaggedPairs({})
 
 _EXAMPLE_FILES = {"timeline.html": "report and timeline", "report.txt": "as text"}
 
@@ -58,7 +59,7 @@ def class_page(
     refusals: Sequence[Refusal],
     course: str,
     missing: Mapping[str, Sequence[str]] = MappingProxyType({}),
-    similar: Mapping[tuple[str, ...], Sequence[Pair]] = MappingProxyType({}),
+    similar: FlaggedPairs = _NO_PAIRS,
     paths: _Paths = MappingProxyType({}),
 ) -> bytes:
     """Returns the class's page as HTML.
@@ -68,7 +69,7 @@ def class_page(
             that student but leaves them out of the statistics.
         course: the course's name.
         missing: maps a student's name to the parts for which the student handed in nothing.
-        similar: maps parts to the pairs whose code for these parts is flagged as similar.
+        similar: the pairs whose code is flagged as similar.
         paths: maps the name of each student's folder in submissions/ to the paths of the files in it.
     """
     scores = [score for score in everybody if not score.is_trial]
@@ -84,7 +85,7 @@ def class_page(
         _Section("Refused", "refused", _refused(everybody, refusals)),
         _Section("No submission", "missing", _missing(missing)),
         _Section("Drafts", "drafts", _drafts(everybody)),
-        _Section("Similar code", "similar", _similar(similar)),
+        _Section("Similar code", "similar", similar_section(similar)),
         _Section("Flaky", "flaky", _flaky(scores)),
         _Section("All tests", "tests", _tests(scores)),
     ]
@@ -353,24 +354,6 @@ def _drafts(scores: Sequence[SubmissionScore]) -> list[Markup]:
     rows = [[_link(score), parts] for score in scores if (parts := _draft_parts(score))]
     caption = "Work that Moodle's worksheet listed as a draft. Drafts are graded like any other submission."
     return _table(caption, [Column("submission"), Column("parts", "words")], rows)
-
-
-def _similar(similar: Mapping[tuple[str, ...], Sequence[Pair]]) -> list[Markup]:
-    pairs = [(parts, pair) for parts in similar for pair in similar[parts]]
-    pairs.sort(key=lambda entry: -entry[1].percent)
-    rows = []
-    for parts, pair in pairs[:_MOST_PAIRS]:
-        shared = "equal" if pair.is_equal else f"{pair.percent} %"
-        rows.append([f"{pair.first} and {pair.second}", ", ".join(parts), shared])
-    caption = (
-        "Pairs of submissions with largely the same code. Read both before you draw conclusions. No points are "
-        "affected."
-    )
-    content = _table(caption, [Column("pair"), Column("parts", "words"), Column("shared", "number")], rows)
-    left = len(pairs) - _MOST_PAIRS
-    if left > 0:
-        content.append(tag("p", f"And {left} more, which `tester similar` lists.", class_="soft"))
-    return content
 
 
 def _flaky(scores: Sequence[SubmissionScore]) -> list[Markup]:

@@ -1,7 +1,7 @@
 """Writes the results of a grading, for people and for programs.
 
     Store, Rules --write--> OUT/index.html, class.csv, class.xlsx, class.json, students.csv
-                             OUT/results-json/<name>.json
+                             OUT/results-json/<name>.json, similar-code/<pair>.html
                              OUT/submissions/<name>/report.html, failures/<test>-seed-<n>/…
 
 A folder in submissions/ is handed to its student, so it has nothing about hidden tests.
@@ -34,6 +34,7 @@ from tester.instructor.results.class_page import REPORT, class_page
 from tester.instructor.results.class_table import class_csv, class_json, class_workbook, grade_cells
 from tester.instructor.results.results_folder import ResultsWriter, is_ours
 from tester.instructor.results.results_json import as_bytes, refusal_json, submission_json
+from tester.instructor.results.shared_code_page import shared_code_pages
 from tester.instructor.results.similar_failures import failing_alike
 from tester.instructor.results.student_page import failure_folder, refusal_page, student_page
 from tester.instructor.roster.findings import Findings
@@ -109,7 +110,9 @@ def write(
             tree.write("class.xlsx", workbook)
         tree.write("class.json", as_bytes(class_json(scores, refusals, rules.name, rules.tests)))
         missing = missing_students(records, points)
-        tree.write("index.html", class_page(scores, refusals, rules.name, missing, similar.by_parts, paths_by_student))
+        tree.write("index.html", class_page(scores, refusals, rules.name, missing, similar, paths_by_student))
+        for path, page in shared_code_pages(similar):
+            tree.write(path, page)
         tree.write(_ROSTER, roster_csv(records, points))
     store.set_fact(_SHOWN, _fingerprint(records, rules, points))
     return points

@@ -13,7 +13,8 @@ from tester.course.settings.course_file import NO_COURSE, Course
 from tester.instructor.course_folder.course_defaults import with_course_defaults
 from tester.instructor.roster.migrate import open_grading
 from tester.instructor.similar import similar_export
-from tester.instructor.similar.similar_code import LEAST, comparisons, pairs_in
+from tester.instructor.similar.pairs import LEAST, pairs_in
+from tester.instructor.similar.similar_code import comparisons
 
 
 def register(app: typer.Typer) -> None:
@@ -70,7 +71,7 @@ def similar_command(
 
     The command flags pairs of similar submissions. A flag only means that you
     should read both submissions. It does not change any points, and it does not
-    appear in the students' reports.
+    appear in the students' reports. The class page shows the shared passages.
 
     The command compares the submissions separately for each part (assignment). It
     reads the part's package, such as raft/, and the modules that this package
@@ -88,8 +89,9 @@ def similar_command(
     For each submission of a pair, the command calculates the percentage of its
     fingerprints that the other submission contains. The similarity of the pair is
     the higher of these two percentages. A pair is shown as "equal" only if the
-    compared files are the same, byte for byte. A pair that shares fewer than 8
-    fingerprints (about 15 lines) is never flagged.
+    compared files are the same, byte for byte. Equal submissions share one line,
+    and "Ann = Bo and Cid" compares two equal submissions with a third. A pair that
+    shares fewer than 8 fingerprints (about 15 lines) is never flagged.
 
     For example:
 
@@ -105,7 +107,7 @@ def similar_command(
         counts = f"submissions: {len(comparison.works)}, flagged pairs: {len(pairs)}"
         say(out, f"{', '.join(comparison.parts)} ({comparison.package}/): {counts}", "bold")
         for pair in pairs:
-            say(out, f"  {'equal' if pair.is_equal else f'{pair.percent} %':>5}  {pair.first} and {pair.second}")
+            say(out, f"  {pair.similarity:>5}  {pair.title}")
     if commands:
         say(
             out,

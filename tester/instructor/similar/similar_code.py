@@ -3,12 +3,11 @@
 `comparisons` collects the code to compare from a grading's results. `pairs_in` then compares it by fingerprints, which
 are short sequences of statements (see fingerprints.py), and flags the pairs that are similar.
 
-A flagged pair is only a hint for the instructor. Pairs are not stored, and affect no points and no student's report.
+A flagged pair is only a hint for the instructor. It affects no points and no student's report.
 """
 
 from __future__ import annotations
 
-import itertools
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass, replace
 from pathlib import Path
@@ -27,72 +26,25 @@ from tester.instructor.roster.downloads.students_in_list import identity_in
 from tester.instructor.roster.matching import Matcher
 from tester.instructor.roster.semester_records import SemesterRecords, stored_course
 from tester.instructor.roster.teams import read_teams, set_teams
-from tester.instructor.similar.fingerprints import Function, Index, functions_in
+from tester.instructor.similar.pairs import Comparison, Files, Pair, Work, pairs_in
+from tester.instructor.similar.shown_pairs import ShownPair, shown_pairs
 from tester.instructor.spreadsheets.safe_text import plain
 from tester.parts import LAB_PACKAGES, PACKAGES, course_folder, is_raft_part, packages_of
 
-LEAST = 60
-"""A pair is flagged if one submission contains at least this percentage of the other's fingerprints."""
-REFERENCE = "the reference"
 GIVES_RAFT = "given raft"
 """The name of the stored fact that the course has `given_raft = true`."""
-
-_MIN_SHARED = 8
-"""A pair is flagged only if it shares this many fingerprints, about 15 lines. Fewer may be a coincidence."""
-
-Files = Mapping[str, bytes]
-
-
-@dataclass(frozen=True)
-class Work:
-    """The code that a student or a team handed in for one package.
-
-    Attributes:
-        name: a folder name for the export, unique within a `Comparison`.
-        students: the names of all students who handed it in, joined by " + ".
-        team: identifies the team, or the single student. Two works with the same `team` are never flagged as a pair.
-    """
-
-    name: str
-    students: str
-    team: tuple[str, str]
-    files: Files
-
-
-@dataclass(frozen=True)
-class Comparison:
-    """The code to compare for one package: the students' works for `parts`, the skeleton and the reference."""
-
-    parts: tuple[str, ...]
-    package: str
-    works: tuple[Work, ...]
-    skeleton: Files
-    reference: Files
-
-
-@dataclass(frozen=True)
-class Pair:
-    """Two works that share much of their code.
-
-    Attributes:
-        first, second: the names of each work's students. `second` is `REFERENCE` for a match with the reference.
-        percent: the share of one work's fingerprints that occur in the other work, rounded down. It is computed in both
-            directions, and the larger value counts.
-        is_equal: whether both works have the same files, byte for byte.
-    """
-
-    first: str
-    second: str
-    percent: int
-    is_equal: bool
 
 
 @dataclass(frozen=True)
 class FlaggedPairs:
-    """The flagged pairs of each comparison, by its parts. If nothing could be compared, `error` says why."""
+    """The flagged pairs of each comparison, by its parts. If nothing could be compared, `error` says why.
+
+    `shown` has those of the pairs that the class page lists.
+    """
 
     by_parts: Mapping[tuple[str, ...], Sequence[Pair]]
     error: str = ""
+    shown: Sequence[ShownPair] = ()
 
 
 def comparisons(
@@ -178,35 +130,18 @@ def _add_part(found: list[Comparison], new: Comparison) -> None:
     found.append(new)
 
 
-def pairs_in(comparison: Comparison, least: int = LEAST) -> tuple[list[Pair], list[str]]:
-    """Returns (pairs, warnings).
-
-    The pairs are the works that share at least `least` percent of their code, the most similar first. The warnings name
-    files that are not valid Python.
-    """
-    given, _ = _functions_of(comparison.skeleton)
-    index, read, notes = Index(), [], []
-    for work in (*comparison.works, Work("", REFERENCE, ("reference", ""), comparison.reference)):
-        functions, unread = _functions_of(work.files)
-        notes += [f"{work.students}: {path} is not compared, since it is not valid Python" for path in unread]
-        read.append((work, functions, index.add(functions)))
-    in_skeleton = index.contained_in(given)
-    own = [(work, found - in_skeleton, index.contained_in(functions)) for work, functions, found in read]
-    pairs = []
-    for (first, of_first, in_first), (second, of_second, in_second) in itertools.combinations(own, 2):
-        shares = (len(of_first & in_second), len(of_first)), (len(of_second & in_first), len(of_second))
-        percent = max(100 * shared // total if shared >= _MIN_SHARED else 0 for shared, total in shares)
-        if percent >= least and first.team != second.team:
-            pairs.append(Pair(first.students, second.students, percent, first.files == second.files))
-    return sorted(pairs, key=lambda pair: (-pair.percent, not pair.is_equal)), notes
-
-
 def flagged_pairs(store: Store) -> FlaggedPairs:
     """Compares the class in all graded parts. That takes seconds in a large class, so keep the result."""
     try:
-        return FlaggedPairs({group.parts: pairs_in(group)[0] for group in comparisons(store, ())[0]})
+        all_comparisons, _ = comparisons(store, ())
     except UsageError as error:  # a hint must not make a grading fail
         return FlaggedPairs({}, str(error))
+    pairs_by_parts = {}
+    shown: list[ShownPair] = []
+    for comparison in all_comparisons:
+        pairs_by_parts[comparison.parts], _ = pairs_in(comparison)
+        shown += shown_pairs(comparison, pairs_by_parts[comparison.parts])
+    return FlaggedPairs(pairs_by_parts, shown=shown)
 
 
 def similar_line(flagged: FlaggedPairs, grades: Path, parts: Sequence[str]) -> str:
@@ -217,16 +152,14 @@ def similar_line(flagged: FlaggedPairs, grades: Path, parts: Sequence[str]) -> s
     if flagged.error:
         return f"submissions were not compared for similar code: {flagged.error}"
     found = [pairs for compared, pairs in flagged.by_parts.items() if not parts or set(parts) & set(compared)]
-    count = len({(pair.first, pair.second) for pairs in found for pair in pairs})
+    size_by_title = {pair.title: len(pair.first) + len(pair.second) for pairs in found for pair in pairs}
+    if not size_by_title:
+        return ""
+    noun = "pair" if max(size_by_title.values()) == 2 else "group"
+    count = len(size_by_title)
+    subject = f"1 {noun} of submissions has" if count == 1 else f"{count} {noun}s of submissions have"
     words = ["tester", "similar", "--grades", str(grades), *(["--parts", ",".join(parts)] if parts else [])]
-    pairs = "1 pair of submissions has" if count == 1 else f"{count} pairs of submissions have"
-    return f"{pairs} largely the same code, which changes no points; see: {command_line(words)}" if count else ""
-
-
-def _functions_of(files: Files) -> tuple[list[Function], list[str]]:
-    """Returns the functions of all `files`, and the paths of the files that are not valid Python."""
-    found = {path: functions_in(source) for path, source in files.items()}
-    return [func for funcs in found.values() for func in funcs or ()], [path for path in found if found[path] is None]
+    return f"{subject} largely the same code, which changes no points; see: {command_line(words)}"
 
 
 def _works(submissions: Iterable[Submission], package: str, listed: Mapping[int, str]) -> tuple[Work, ...]:

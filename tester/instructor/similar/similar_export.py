@@ -20,7 +20,7 @@ from labrpc.errors import UsageError
 from tester.base.private_folder import hide_from_others
 from tester.base.shell_words import command_line, quoted
 from tester.course.commands import on_os_error
-from tester.instructor.similar.similar_code import Comparison
+from tester.instructor.similar.pairs import Comparison
 from tester.instructor.spreadsheets.archives import zipped
 from tester.instructor.spreadsheets.safe_text import cell
 

@@ -8,7 +8,7 @@ import hashlib
 import itertools
 import json
 import zipfile
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from pathlib import Path
 
 import pytest
@@ -23,15 +23,8 @@ from tester.course.submission.submission import Submission
 from tester.instructor.roster.migrate import open_store
 from tester.instructor.samples.planted_changes import ChangedSolution
 from tester.instructor.similar.fingerprints import Index, functions_in
-from tester.instructor.similar.similar_code import (
-    GIVES_RAFT,
-    REFERENCE,
-    Comparison,
-    comparisons,
-    flagged_pairs,
-    pairs_in,
-    similar_line,
-)
+from tester.instructor.similar.pairs import REFERENCE, Comparison, Work, pairs_in
+from tester.instructor.similar.similar_code import GIVES_RAFT, comparisons, flagged_pairs, similar_line
 from tester.instructor.similar.similar_export import export
 from tests.harness.conftest import ROOT
 from tests.harness.tester.course.made_up import a_rule
@@ -75,7 +68,12 @@ def compared(folder: Path, students, parts=("2A",), teams: Path | None = None, *
 
 
 def flagged(comparison: Comparison) -> list[tuple[str, str, bool]]:
-    return [(pair.first, pair.second, pair.is_equal) for pair in pairs_in(comparison)[0]]
+    pairs, _ = pairs_in(comparison)
+    return [(names_of(pair.first), names_of(pair.second), pair.is_equal) for pair in pairs]
+
+
+def names_of(side: Iterable[Work]) -> str:
+    return ", ".join(work.students for work in side)
 
 
 @pytest.mark.parametrize("is_given", [False, True])
@@ -138,7 +136,7 @@ def test_a_disguised_copy_is_found_even_in_a_module_beside_the_package_but_is_no
 def test_files_that_differ_in_one_constant_are_not_equal(tmp_path):
     one, two = {**OWN, "raft/x.py": b"N = 1"}, {**OWN, "raft/x.py": b"N = 2"}
     students = {"a": one, "b": two, "c": one}
-    assert flagged(compared(tmp_path, students)) == [("a", "c", True), ("a", "b", False), ("b", "c", False)]
+    assert flagged(compared(tmp_path, students)) == [("a", "c", True), ("a, c", "b", False)]
 
 
 def test_added_code_does_not_hide_a_copy(tmp_path):
@@ -161,7 +159,7 @@ def test_inserted_statements_neither_hide_a_copy_nor_make_one(tmp_path):
     junk = "x = 0", "self.n += 1", "assert self.me >= 0", "if DEBUG:\n self.dump()", "for _ in (): break", "def f(): 1"
     students = {"ann": OWN, "bob": with_insertions(OWN, *junk), "cid": with_insertions(OTHER, *junk)}
     [pair], _ = pairs_in(compared(tmp_path, students))
-    assert (pair.first, pair.second, pair.percent, pair.is_equal) == ("ann", "bob", 100, False)
+    assert (pair.title, pair.percent, pair.is_equal) == ("ann and bob", 100, False)
 
 
 @pytest.mark.slow
@@ -183,6 +181,15 @@ def test_members_of_a_team_are_one_submission(tmp_path):
     students = {"ann": OWN, "bob": OWN, "cid": OTHER, "dee": OTHER, "eve": {**OTHER, "raft/x.py": b""}, "fay": OWN}
     found = compared(tmp_path, students, teams=tmp_path / "teams.csv", ann="submission_1", bob="submission_1")
     assert flagged(found) == [("ann + bob", "fay", True)]
+
+
+@pytest.mark.slow
+def test_equal_submissions_are_one_group_in_the_terminal(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    with stored(tmp_path, {"ann": OWN, "bob": OWN, "cid": OWN, "dee": {**OWN, "raft/x.py": b""}}) as store:
+        assert similar_line(flagged_pairs(store), tmp_path, []).startswith("2 groups ")
+    printed = CliRunner().invoke(app, ["similar", "--grades", "g"]).stdout
+    assert printed.splitlines()[1:] == ["  equal  ann, bob and cid", "  100 %  ann = bob = cid and dee"]
 
 
 @pytest.mark.slow
