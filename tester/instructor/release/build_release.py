@@ -23,6 +23,7 @@ from tester.instructor.release.front_files import TUTORIAL, filled
 from tester.instructor.release.given_raft import with_raft_if_due
 from tester.instructor.release.harness_wheel import with_wheel
 from tester.instructor.release.own_files import check_own_files, own_files
+from tester.instructor.release.part_details import DETAILS, pages_with_details_of
 from tester.instructor.release.release_rules import Manifest, load_manifest
 from tester.instructor.release.schedule import chosen_parts
 from tester.instructor.release.skeleton_files import skeleton_json
@@ -50,7 +51,7 @@ def unpacked_release(root: Path, course: Course = NO_COURSE, earlier: Marker | N
     check_course_tests(course)
     check_comments(manifest, course)
     parts = chosen_parts(course, earlier)
-    release = whole_release(manifest, course)
+    release = whole_release(manifest, course, parts)
     courses_files = own_files(manifest, release)
     check_own_files(manifest, course, release.files, courses_files)
     raftlabs_files = {path: content for path, content in release.files.items() if path not in courses_files}
@@ -76,6 +77,8 @@ def _with_only(parts: tuple[str, ...], release: Release, manifest: Manifest, cou
     left_out |= students_data().given.keys() - students_data(parts).given.keys()
     files = {path: content for path, content in release.files.items() if path not in left_out}
     files |= {name: filled(manifest, name, course, parts).encode() for name in ("Makefile", "README.md")}
+    if DETAILS not in own_pages:
+        files |= pages_with_details_of(parts, files)
     _prune_pages(files, kept=own_pages)
     # This file is in the wheel. It keeps the starter code of raftlab's parts, so that adding one changes no wheel.
     with_skeleton = {*LAB_PACKAGES, *packages}

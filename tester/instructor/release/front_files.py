@@ -31,4 +31,4 @@ def filled(manifest: Manifest, name: str, course: Course = NO_COURSE, parts: Seq
     text = manifest.text((STUDENT / name).as_posix())
     text = _CONDITIONAL_LINE.sub(lambda match: match["line"] if match["part"] in parts else "", text)
     text = text.replace("@FIRST@", first).replace("@PARTS@", " ".join(parts))
-    return text.replace("@SCHEDULE@", list_of_parts(schedule, f"{HANDOUTS}/"))
+    return text.replace("@SCHEDULE@", list_of_parts(schedule, parts, f"{HANDOUTS}/"))

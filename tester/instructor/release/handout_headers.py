@@ -10,7 +10,7 @@ from __future__ import annotations
 
 import re
 from collections import Counter
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from pathlib import PurePosixPath
 from urllib.parse import quote
 
@@ -36,8 +36,10 @@ _TABLE_OF_PARTS = re.compile(r"^(?P<head>\| Part \|.*\n\|-.*\n)(?P<rows>(?:\| \[
 _POINTS_OF_PART = re.compile(r"^(?P<before>\| \[(?P<name>[0-9][A-Z])\].*\| )[\d.]+(?= \|$)", re.MULTILINE)
 
 
-def with_headers(files: Mapping[str, bytes], course: Course) -> dict[str, bytes]:
+def with_headers(files: Mapping[str, bytes], course: Course, parts: Collection[str] = ()) -> dict[str, bytes]:
     """Returns the `files` of a lab, with the handouts as the students of `course` read them.
+
+    `parts` are those that are open, by default all.
 
     Raises:
         UsageError: the course's rules are invalid.
@@ -50,7 +52,7 @@ def with_headers(files: Mapping[str, bytes], course: Course) -> dict[str, bytes]
     pages = {file: _HEADER.sub("", files[file].decode(errors="replace").replace("\r\n", "\n")) for file in names}
     written = dict(files)
     for file, text in pages.items():
-        header = [*_header(file, pages, rules, schedule)]
+        header = [*_header(file, pages, rules, schedule, parts or PARTS)]
         written[file] = _with_header(_with_points(_with_rows_of(schedule, text), rules), header).encode()
     return written
 
@@ -60,13 +62,23 @@ def announced_rules(course: Course, parts: Sequence[str] = ()) -> Rules:
     return with_stored_runs(rules_of(course, parts=parts), course, course.instructor.place("results"))
 
 
-def list_of_parts(schedule: Sequence[Assignment], folder: str) -> str:
-    """Returns a Markdown list of the parts with their dates. `folder` leads from the page to the handouts."""
+def list_of_parts(schedule: Sequence[Assignment], parts: Collection[str], folder: str) -> str:
+    """Returns a Markdown list of the scheduled parts with their dates, for a lab that has these `parts`.
+
+    `folder` leads from the page to the handouts.
+    """
     lines = []
     for assignment in schedule:
-        link = f"[Part {assignment.part}, {as_markdown(PARTS[assignment.part])}]({folder}{assignment.part.lower()}.md)"
-        lines.append(f"- {link}: {assignment.dates}" if assignment.dates else f"- {link}")
+        link = f"[{as_markdown(heading_of(assignment.part))}]({folder}{assignment.part.lower()}.md)"
+        dates = assignment.dates(parts)
+        lines.append(f"- {link}, {dates}" if dates else f"- {link}")
     return "\n".join(lines)
+
+
+def heading_of(part: str) -> str:
+    """Returns the part's title as its handout has it, such as "Part 2B: Log replication"."""
+    title = PARTS[part]
+    return f"Part {part}: {title[:1].upper()}{title[1:]}"
 
 
 def handout_of(file: str) -> str:
@@ -127,7 +139,9 @@ def _with_points(text: str, rules: Rules) -> str:
     return _POINTS_OF_PART.sub(replaced, _POINTS_OF_TEST.sub(replaced, text))
 
 
-def _header(file: str, pages: Mapping[str, str], rules: Rules, schedule: Sequence[Assignment]) -> Iterator[str]:
+def _header(
+    file: str, pages: Mapping[str, str], rules: Rules, schedule: Sequence[Assignment], parts: Collection[str]
+) -> Iterator[str]:
     """Yields the paragraphs of the header of `file`. Only the main page of a handout gets more than the name."""
     if rules.name.strip():
         yield f"**{as_markdown(rules.name)}**"
@@ -136,7 +150,7 @@ def _header(file: str, pages: Mapping[str, str], rules: Rules, schedule: Sequenc
         return
     if part == _GENERAL:
         yield "Your course has these parts:"
-        yield list_of_parts(schedule, "")
+        yield list_of_parts(schedule, parts, "")
         yield from filter(None, [_lateness(rules.late, rules.slip_days)])
     elif part in rules.parts:
         assignment = next((assignment for assignment in schedule if assignment.part == part), None)

@@ -30,6 +30,11 @@ def target_of(file: str, address: str) -> str:
     return posixpath.normpath(posixpath.join(posixpath.dirname(file), path)) if path else file
 
 
+def anchor_of(heading: str) -> str:
+    """Returns the name by which links in Markdown refer to a heading with this plain text."""
+    return re.sub(r"[^\w -]", "", heading.lower()).replace(" ", "-")
+
+
 class _Addresses(HTMLParser):
     def __init__(self) -> None:
         super().__init__()

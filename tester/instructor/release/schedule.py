@@ -5,7 +5,7 @@ from __future__ import annotations
 import datetime
 import math
 import time
-from collections.abc import Iterator
+from collections.abc import Collection, Iterator
 from typing import NamedTuple
 
 from labrpc.errors import UsageError
@@ -23,11 +23,14 @@ class Assignment(NamedTuple):
     opens: datetime.datetime | None
     due: datetime.datetime | None
 
-    @property
-    def dates(self) -> str:
-        """The dates as students read them, such as "due on Friday, 4 October 2030, at 23:59 (Europe/Berlin)"."""
+    def dates(self, parts: Collection[str]) -> str:
+        """Returns the dates as the students of a lab with these `parts` read them.
+
+        An example is "due on Friday, 4 October 2030, at 23:59 (Europe/Berlin)". A page is read for weeks after it was
+        written, so it says "opens on" only of a part that the lab does not have.
+        """
         clauses = []
-        if self.opens:
+        if self.opens and self.part not in parts:
             clauses.append(f"opens on {self.opens.day} {self.opens:%B}")
         if self.due:
             clauses.append(f"due on {long_time(self.due)}")

@@ -89,7 +89,7 @@ PROMISES = {
     ),
     "thread outlives kill": Promise(
         "test-details.md",
-        "Any other thread that does not end fails only `test_rsm_restart_submit` in this part, and `test_basic`",
+        "Any other thread that does not end fails only `test_rsm_restart_submit` in this part",
         mutant("kill-wakes-nobody"),
         "3B 4A",
         ("test_rsm_restart_submit", "test_basic"),

@@ -122,8 +122,8 @@ class Pages:
         for assignment in self.schedule:  # a part that has not opened yet has no page
             page = f"handouts/{assignment.part.lower()}"
             link_by_page.setdefault(page, escape(f"Part {assignment.part}: {PARTS[assignment.part]}"))
-            if assignment.dates:
-                link_by_page[page] += f"<br><small>{escape(assignment.dates)}</small>"
+            if dates := assignment.dates([handout_of(file) for file in self.files]):
+                link_by_page[page] += f"<br><small>{escape(dates)}</small>"
         entries = []
         for entry in students_menu(link_by_page, [assignment.part for assignment in self.schedule]):
             label = link_by_page[entry.page] if entry.page else entry.title

@@ -538,7 +538,9 @@ def test_a_check_tells_part_by_part_and_stopped_what_it_knows(students):
         running.send_signal(signal.SIGINT)
         rest = running.stdout.read()
     assert running.returncode == CODE_OF_STOPPED
-    assert re.search(rf"part 2B, log: \d+ of {sum(test.points for test in graded_tests('2B'))} points", rest)
+    assert re.search(
+        rf"part 2B, log replication: \d+ of {sum(test.points for test in graded_tests('2B'))} points", rest
+    )
     assert re.search(r"test_backup: unresolved: \d+ of 3 runs were not carried out; points pending: 0 to 5", rest)
 
 

@@ -11,7 +11,7 @@ from markdown_it import MarkdownIt
 
 from labrpc.errors import UsageError
 from tester.course.settings.course_file import load_course
-from tester.instructor.release.handout_headers import as_markdown, with_headers
+from tester.instructor.release.handout_headers import as_markdown, heading_of, title_of, with_headers
 from tester.parts import LAB_PARTS
 from tests.harness.conftest import ROOT
 from tests.harness.courses import rules_in
@@ -90,3 +90,10 @@ def test_a_courses_text_stays_text(text):
 def test_a_notice_must_be_text(pages):
     with pytest.raises(UsageError, match=r"part\.2A\.notice is 3, not a text"):
         pages("part.2A.notice = 3")
+
+
+@pytest.mark.parametrize("part", [part.name for part in LAB_PARTS])
+def test_a_part_has_one_title(part):
+    file = f"docs/handouts/{part.lower()}.md"
+    assert title_of(file, OURS[file].decode()) == heading_of(part)
+    assert f"({part.lower()}.md) | {heading_of(part).partition(': ')[2]} |" in OURS["docs/handouts/0.md"].decode()
