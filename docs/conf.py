@@ -1,11 +1,9 @@
 """Configures Sphinx, which builds the site: `make docs`.
 
 docs/**/*.md --on_source adds what only a browser can show--> Sphinx --> docs/_build/html
-docs/timelines.py --> timelines/NAME.html, in iframes        docs/_build/handouts, if made --> print/
+docs/timelines.py --> timelines/NAME.html, in iframes        docs/_build/handouts/*.pdf, if made --> print/
 
-The build fails if a file has lines of the solutions. Only the pages in `QUOTING` may have a few. The site for
-students (`make students-site`, which sets the tag `students`) has only the pages that release.toml gives them, and
-their README is its front page.
+The build fails if a file has lines of the solutions. Only the pages in `QUOTING` may have a few.
 """
 
 from __future__ import annotations
@@ -30,10 +28,9 @@ sys.path.insert(0, str(DOCS.parent))
 import navigation  # noqa: E402  (found by the lines above)
 import timelines  # noqa: E402
 
-from tester.instructor.release.front_files import filled  # noqa: E402
+from tester.instructor.release.handouts.story_runs import TIMELINES, TOLD_REPORT, frame  # noqa: E402
 from tester.instructor.release.page_checks import leaks_in_pages  # noqa: E402
 from tester.instructor.release.release_rules import load_manifest  # noqa: E402
-from tester.instructor.release.students_tree import without_dead_links  # noqa: E402
 
 # The trees of all pages live until the end. By default, searching them for garbage takes a sixth of the time.
 gc.set_threshold(200_000)
@@ -79,7 +76,7 @@ html_theme = "furo"
 html_title = "raftlab"
 html_copy_source = False
 html_show_sphinx = False
-html_static_path = ["site"]
+html_static_path = ["../tester/instructor/release/handouts/static"]
 html_css_files = ["site.css"]
 html_theme_options = {"navigation_with_keys": True}
 
@@ -90,66 +87,43 @@ QUOTING = re.compile(r"gallery/(?!README).*|reference/(mapreduce|raft|kvraft|sha
 """The pages that quote the solutions: in reports and diffs, or as docstrings."""
 
 _GALLERY_PICTURE = re.compile(r"^!\[[^\]]*\]\((?P<name>[\w-]+)\.svg\)$", re.MULTILINE)
-_STORY = re.compile(r"<!-- story: (?P<name>[\w-]+)/report -->\n.*?<!-- end -->\n", re.DOTALL)
-
-
-@functools.cache
-def _released() -> list[str]:
-    return load_manifest(DOCS.parent).released()
 
 
 def on_config(app: Any, config: Any) -> None:
-    """Leaves the pages that students do not receive out of their site, and arranges the sidebar."""
+    """Arranges the sidebar."""
+    released = load_manifest(DOCS.parent).released()
     pages = {file.relative_to(DOCS).with_suffix("").as_posix() for file in DOCS.rglob("*.md")}
-    students_pages = {page for page in pages if f"docs/{page}.md" in _released()}
-    if app.tags.has("students"):
-        left_out = pages - {"index", *students_pages}
-        config.exclude_patterns += [f"{page}.md" for page in sorted(left_out)]
-        pages -= left_out
+    students_pages = {page for page in pages if f"docs/{page}.md" in released}
     config.branches = navigation.branches(pages, students_pages)
 
 
 def on_source(app: Any, docname: str, source: list[str]) -> None:
     """Adds what a page of Markdown cannot have elsewhere: the navigation, interactive runs and links to the PDFs."""
     text = source[0]
-    frame = functools.partial(_frame, Path(app.outdir) / "timelines")
-    if app.tags.has("students") and docname == "index":
-        text = filled(load_manifest(DOCS.parent), "README.md").replace("](docs/", "](") + "\n<!-- print -->\n"
-    elif app.tags.has("students"):
-        text = without_dead_links(f"docs/{docname}.md", text, _released())
+    run = functools.partial(_frame, Path(app.outdir) / TIMELINES)
     if docname == "gallery/README":
         pages = "\n".join(re.findall(r"^\| \d+ \| \[[^\]]+\]\(([\w-]+)\.md\)", text, re.MULTILINE))
         text += f"\n```{{toctree}}\n:hidden:\n\n{pages}\n```\n"
     elif docname.startswith("gallery/"):
-        text = _GALLERY_PICTURE.sub(lambda found: frame(found["name"], "Look into this run") + found[0], text)
+        text = _GALLERY_PICTURE.sub(lambda found: run(found["name"], "Look into this run") + found[0], text)
     elif docname.startswith("handouts/"):
-        text = _STORY.sub(lambda found: found[0] + "\n" + frame(found["name"], "Look into the whole run"), text)
+        text = TOLD_REPORT.sub(lambda found: found[0] + "\n" + run(found["name"], "Look into the whole run"), text)
         name = docname.removeprefix("handouts/")
         if (HANDOUTS / f"{name}.pdf").exists():
-            text = re.sub(r"\A(# .*\n)", rf"\1\n{_print_links(name)}", text)
+            text = re.sub(r"\A(# .*\n)", rf"\1\n{_print_link(name)}", text)
     elif docname == "index" and (HANDOUTS / "all.pdf").exists():
-        link = '<a href="print/all.pdf">all handouts as one PDF</a>, <a href="print/index.html">each of them</a>'
+        link = '<a href="print/all.pdf">all handouts as one PDF</a>'
         text = text.replace("<!-- print -->", f'<p class="print">To print: {link}.</p>')
     source[0] = navigation.with_toctree(docname, text, app.config.branches)
 
 
 def _frame(folder: Path, name: str, title: str) -> str:
     """An iframe that shows the page of a run."""
-    page = f"../timelines/{name}.html"
-    history = ""
-    if (folder / f"{name}-history.html").exists():
-        history = f', <a href="../timelines/{name}-history.html">what its clients saw</a>'
-    return (
-        f'<figure class="timeline"><iframe src="{page}" title="{title}: {name}" loading="lazy"></iframe>'
-        f'<figcaption>{title}: <a href="{page}">on a page of its own</a>{history}.</figcaption></figure>\n\n'
-    )
+    return frame(name, title, has_history=(folder / f"{name}-history.html").exists(), top="../")
 
 
-def _print_links(name: str) -> str:
-    return (
-        f'<p class="print">To print: <a href="../print/{name}.pdf">PDF</a>, '
-        f'<a href="../print/{name}.html">one page of HTML</a>.</p>\n\n'
-    )
+def _print_link(name: str) -> str:
+    return f'<p class="print">To print: <a href="../print/{name}.pdf">PDF</a></p>\n\n'
 
 
 _sentences: dict[str, list[str]] = {}
@@ -189,7 +163,7 @@ def _with_literal_blocks(lines: list[str]) -> Iterator[str]:
 def on_start(app: Any) -> None:
     """Writes the pages of runs, unless RAFTLAB_NO_TIMELINES is set, which saves a third of the time."""
     if app.builder.name == "html" and not os.environ.get("RAFTLAB_NO_TIMELINES"):
-        timelines.write(Path(app.outdir) / "timelines", with_gallery=not app.tags.has("students"))
+        timelines.write(Path(app.outdir))
 
 
 def on_finished(app: Any, error: Exception | None) -> None:
@@ -197,11 +171,12 @@ def on_finished(app: Any, error: Exception | None) -> None:
     if error is not None or app.builder.name != "html":
         return
     out = Path(app.outdir)
-    if HANDOUTS.exists():
-        shutil.copytree(HANDOUTS, out / "print", dirs_exist_ok=True)
+    for file in HANDOUTS.glob("*.pdf"):
+        (out / "print").mkdir(exist_ok=True)
+        shutil.copy(file, out / "print")
     built = (file for file in out.rglob("*") if file.is_file() and not file.is_relative_to(app.doctreedir))
     files = {file.relative_to(out).as_posix(): file.read_bytes() for file in built}
-    quoting = [name for name in files if QUOTING.fullmatch(name.removesuffix(".html")) and not app.tags.has("students")]
+    quoting = [name for name in files if QUOTING.fullmatch(name.removesuffix(".html"))]
     wrong = leaks_in_pages(DOCS.parent, files, quoting)
     for name in wrong:
         (out / name).unlink()

@@ -15,27 +15,23 @@ names, such as `0.123`, is in a block of its page.
 from __future__ import annotations
 
 import argparse
-import contextlib
 import math
 import os
 import re
 import sys
-import tomllib
 from collections.abc import Iterable, Iterator, Mapping, Sequence
-from dataclasses import dataclass, field, replace
+from dataclasses import dataclass, field
 from pathlib import Path
 from tempfile import TemporaryDirectory
 from typing import Literal
 from unittest import mock
 
-from labrpc.base.verdict import Verdict
 from labrpc.errors import UsageError
 from tester.clusters.run import Options, Run
-from tester.engine.attempt import Attempt, attempt
-from tester.engine.graded import GradedTest, graded_test, tests_in
+from tester.engine.attempt import Attempt
 from tester.engine.shrinking.delta_debugging import parse_budget
 from tester.engine.shrinking.run import shrink_run
-from tester.instructor.samples import mutants
+from tester.instructor.release.handouts import story_runs
 from tester.report.compose.evidence import Evidence
 from tester.report.compose.report import Report
 from tester.report.compose.report_sections import story_lines
@@ -47,7 +43,6 @@ from tests.tools.terminal_svg import svg
 
 DOCS = Path(__file__).parent
 ROOT = DOCS.parent
-PROGRAMS = DOCS / "handouts" / "programs"
 
 WIDTH = 100
 """Width in characters of the terminal output that the pages show."""
@@ -97,24 +92,10 @@ class Block:
 
 
 @dataclass(frozen=True)
-class Story:
-    """One failing run.
+class Story(story_runs.Story):
+    """A failing run, with the `blocks` of its output that pages show."""
 
-    Attributes:
-        name: the name of a mutant in tests/mutants, or of a program beside the handouts.
-        test: the name of a graded test; for a program, of the test in test_programs.py.
-        rule: the name of the rule that must break, so that the run still shows the failure that the page explains.
-    """
-
-    name: str
-    test: str
-    seed: int
-    rule: str
     blocks: Sequence[Block] = field(default_factory=list)
-
-    @property
-    def is_program(self) -> bool:
-        return (PROGRAMS / self.name).is_dir()
 
 
 def load_stories() -> list[Story]:
@@ -123,45 +104,11 @@ def load_stories() -> list[Story]:
     Raises:
         TypeError: a field is missing or unknown.
     """
-    tables = tomllib.loads((DOCS / "stories.toml").read_text(encoding="utf-8"))["story"]
+    tables = story_runs.story_tables()
     return [Story(**{**table, "blocks": [Block(**block) for block in table["blocks"]]}) for table in tables]
 
 
 # ------------------------------------------------------------------ runs
-
-
-def plant(story: Story, folder: Path) -> Path:
-    """The folder with the code under test. A mutant is planted in `folder`."""
-    if story.is_program:
-        return PROGRAMS / story.name
-    return mutants.find(ROOT / mutants.FOLDER, story.name).plant(ROOT, folder)
-
-
-def test_of(story: Story) -> GradedTest:
-    """The story's graded test, or the test beside the programs."""
-    if not story.is_program:
-        return graded_test(story.test)
-    path = PROGRAMS / "test_programs.py"
-    [test] = [each for each in tests_in(path) if each.name == story.test]
-    return replace(test, file=path.relative_to(ROOT).as_posix())
-
-
-def _fails(story: Story, error: BaseException | None) -> bool:
-    return isinstance(error, AssertionError) and Verdict.of(error).rule == story.rule
-
-
-@contextlib.contextmanager
-def _failing(story: Story) -> Iterator[Attempt]:
-    with TemporaryDirectory() as folder:
-        run = Run(story.seed, Options(solution=plant(story, Path(folder))))
-        with attempt(test_of(story), run) as ended:
-            if not _fails(story, ended.error):
-                said = "passes" if ended.error is None else f"says: {Verdict.of(ended.error).text}"
-                raise UsageError(
-                    f"story {story.name}: {story.test} with seed {story.seed} {said}; "
-                    "find another seed with: python docs/stories.py --search"
-                )
-            yield ended
 
 
 def _report_of(ended: Attempt) -> Report:
@@ -178,7 +125,7 @@ def told(story: Story) -> dict[str, str]:
         UsageError: the run does not fail as the story tells, or its report lacks a section that a block shows.
     """
     made = {}
-    with _failing(story) as ended:
+    with story.failing() as ended:
         report = _report_of(ended)
         for block in story.blocks:
             match block.name:
@@ -202,7 +149,7 @@ def told(story: Story) -> dict[str, str]:
 
 def _pytest(story: Story) -> str:
     solution = f" --solution docs/handouts/programs/{story.name}" if story.is_program else ""
-    return f"pytest {test_of(story).file}::{story.test}{solution} --seed {story.seed}"
+    return f"pytest {story.graded_test().file}::{story.test}{solution} --seed {story.seed}"
 
 
 def _sections(report: Report, block: Block) -> tuple[list[str], list[str]]:
@@ -292,10 +239,10 @@ def _search() -> None:
     for story in load_stories():
         for seed in [story.seed, *range(1, SEEDS + 1)]:
             with TemporaryDirectory() as folder:
-                run = Run(seed, Options(solution=plant(story, Path(folder))))
-                error = test_of(story).attempt(run)
+                run = Run(seed, Options(solution=story.plant(Path(folder))))
+                error = story.graded_test().attempt(run)
                 run.close()
-            if _fails(story, error):
+            if story.is_told_by(error):
                 print(f"{story.name}: seed {seed}{'' if seed == story.seed else ', which is new'}")
                 break
         else:

@@ -1,6 +1,6 @@
 """Makes an HTML page for each run in the gallery and in the handouts' stories.
 
-    docs/gallery/NAME.json, docs/stories.toml --run again--> FOLDER/NAME.html, and NAME-history.html where clerks ran
+    docs/gallery/NAME.json, docs/stories.toml --run again--> FOLDER/timelines/NAME.html, and NAME-history.html
 
     python docs/timelines.py FOLDER
 
@@ -9,25 +9,18 @@ The site shows them in iframes (docs/conf.py). Runs are repeatable, so the pages
 
 from __future__ import annotations
 
-import contextlib
 import functools
 import sys
-from collections.abc import Iterator
-from dataclasses import replace
 from pathlib import Path
 from tempfile import TemporaryDirectory
 
-import stories
-
 from labrpc.errors import HarnessError
 from tester.clusters.run import Options, Run
-from tester.engine.attempt import Attempt, attempt
+from tester.engine.attempt import attempt
 from tester.engine.graded import graded_test
 from tester.engine.shrinking.shrunk_run_file import ShrunkRun
+from tester.instructor.release.handouts.story_runs import TIMELINES, run_pages, story_pages, story_tables
 from tester.instructor.samples import mutants
-from tester.report.compose.evidence import Evidence
-from tester.report.compose.report import Report
-from tester.report.saved.folder import write_run
 from tests.tools.gallery.entries import load_entries
 
 DOCS = Path(__file__).parent
@@ -35,51 +28,37 @@ ROOT = DOCS.parent
 GALLERY = DOCS / "gallery"
 
 
-def write(folder: Path, *, with_gallery: bool = True) -> None:
-    """Writes the pages of all runs into `folder`.
+def write(site: Path) -> None:
+    """Writes the pages of all runs into the folder of a `site`.
 
     Raises:
-        HarnessError: a run no longer fails.
+        HarnessError, UsageError: a run no longer fails.
     """
-    folder.mkdir(parents=True, exist_ok=True)
-    for name in names() if with_gallery else [story.name for story in stories.load_stories()]:
-        with _failing(name) as made, TemporaryDirectory() as kept:
-            test, seed = made.test.name, made.run.seed
-            facts = {"test": test, "seed": str(seed)}
-            evidence = Evidence(made.run, made.error, test)
-            report = replace(Report.of(evidence), facts=facts, detail="")  # a list of threads quotes the solution
-            write_run(Path(kept), evidence, report, f"{name}: {test}, seed {seed}")
-            for page, file in (("timeline.html", f"{name}.html"), ("history.html", f"{name}-history.html")):
-                if (Path(kept) / page).exists():
-                    link = f'href="{name}-history.html"'.encode()
-                    (folder / file).write_bytes((Path(kept) / page).read_bytes().replace(b'href="history.html"', link))
+    (site / TIMELINES).mkdir(parents=True, exist_ok=True)
+    for name in names():
+        pages = _gallery_pages(name) if (GALLERY / f"{name}.json").exists() else story_pages(name)
+        for path, content in pages.items():
+            (site / path).write_bytes(content)
 
 
 @functools.cache
 def names() -> tuple[str, ...]:
     """The names of the runs: the gallery's mistakes, then the stories."""
     shown = [entry.mutant for entry in load_entries(GALLERY / "entries.toml")]
-    return (*shown, *(story.name for story in stories.load_stories()))
+    return (*shown, *(table["name"] for table in story_tables()))
 
 
-@contextlib.contextmanager
-def _failing(name: str) -> Iterator[Attempt]:
-    """The run of that name, at its end."""
+def _gallery_pages(name: str) -> dict[str, bytes]:
+    kept = ShrunkRun.load(GALLERY / f"{name}.json")
+    test = graded_test(kept.test)
     with TemporaryDirectory() as folder:
-        told = {story.name: story for story in stories.load_stories()}.get(name)
-        if told is not None:
-            test = stories.test_of(told)
-            run = Run(told.seed, Options(solution=stories.plant(told, Path(folder))))
-        else:
-            kept = ShrunkRun.load(GALLERY / f"{name}.json")
-            test = graded_test(kept.test)
-            solution = mutants.find(ROOT / mutants.FOLDER, name).plant(ROOT, Path(folder))
-            run = Run(kept.seed, Options(solution=solution), plan=kept.plan(recorded=True))
-        with attempt(test, run) as made:
-            if not isinstance(made.error, AssertionError):
-                said = f"does not fail as it is told; {made.error!r}"
+        solution = mutants.find(ROOT / mutants.FOLDER, name).plant(ROOT, Path(folder))
+        run = Run(kept.seed, Options(solution=solution), plan=kept.plan(recorded=True))
+        with attempt(test, run) as ended:
+            if not isinstance(ended.error, AssertionError):
+                said = f"does not fail as it is told; {ended.error!r}"
                 raise HarnessError(f"{name}: {test.name} with seed {run.seed} {said}")
-            yield made
+            return run_pages(name, ended)
 
 
 if __name__ == "__main__":

@@ -11,5 +11,5 @@ mention a file, the release stops. The folder student/ has the starter code, the
     hand_out.py        checks the folder that students get, and the course's own tests, before anything is written
     handouts/          renders the lab's pages as a website and as PDF files
 
-Within `tester.instructor`, this folder may import only the layers from `similar` down.
+Within `tester.instructor`, this folder may import only the layers from `samples` and `similar` down.
 """

@@ -2,5 +2,5 @@
 
 `tester plant` writes a mutant into a folder, and `tester demo` shows how the tests catch one.
 
-Within `tester.instructor`, this folder may import only the layers from `results` and `release` down.
+Within `tester.instructor`, this folder may import only the layers from `roster` down.
 """

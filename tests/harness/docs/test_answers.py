@@ -5,19 +5,19 @@ from __future__ import annotations
 import io
 import re
 import zipfile
-from pathlib import Path
 
 import pytest
 
 from tester.course.settings.course_file import load_course
 from tester.instructor.autograders.gradescope_zip import AutograderSettings, autograder_zip
 from tester.instructor.release.handouts.pages import Pages
+from tester.instructor.release.handouts.story_runs import story_tables
 from tester.parts import LAB_PARTS
 from tests.harness.docs.answers import ANSWERS, answers_in, files_with_answers, plain, questions_in
 from tests.harness.docs.documents import DOCS, ROOT
 from tests.harness.own_pytest import run_tester
 from tests.harness.solutions import attempt, plant_mutant
-from tests.harness.students_labs import unpacked
+from tests.harness.students_labs import files_in, unpacked
 
 NAMES = [part.name.lower() for part in LAB_PARTS]
 
@@ -81,7 +81,7 @@ def members_of(archive: bytes) -> dict[str, bytes]:
 def test_answers_are_found_in_markdown_and_in_html():
     page = (ANSWERS / "3a.md").read_bytes()
     tree = {"docs/handouts/3a.md": page, "pyproject.toml": (ROOT / "pyproject.toml").read_bytes()}
-    printed = Pages(tree, "", "a4").site([])["3a.html"].encode()
+    printed = Pages(tree, "", "a4").on_screen("docs/handouts/3a.md").encode()
     files = {"copy.md": page, "printed.html": printed, "3a.md": handout("3a").encode()}
     assert files_with_answers(files) == ["copy.md", "printed.html"]
 
@@ -109,6 +109,6 @@ def test_the_printed_handouts_have_no_answers_but_the_instructor_is_told_where_t
 
     assert code == 0
     assert str(ANSWERS.resolve()) in printed
-    files = {file.name: file.read_bytes() for file in Path("out").iterdir()}
-    assert "3a.html" in files
+    files = files_in("out")
+    assert {"3a.html", "searchindex.js", *(f"timelines/{table['name']}.html" for table in story_tables())} < {*files}
     assert files_with_answers(files) == []

@@ -264,7 +264,7 @@ def test_a_story_can_be_followed(name, stories, tmp_path):
     [story] = [each for each in stories.load_stories() if each.name == name]
     tree = finished_lab(tmp_path / "lab")
     if not story.is_program:
-        stories.plant(story, tree)
+        story.plant(tree)
     told = [block for block in OWN if block.mark == "story" and block.said.startswith(f"{name}/")]
     assert told
     for block in told:

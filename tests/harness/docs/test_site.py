@@ -21,7 +21,6 @@ from tester.instructor.release.front_files import filled
 from tester.instructor.release.page_checks import leaks_in_pages
 from tester.instructor.release.release_rules import load_manifest
 from tester.instructor.release.students_tree import dead_links
-from tests.harness.docs.answers import files_with_answers
 from tests.harness.docs.documents import DOCS, ROOT
 from tests.harness.pages import IN_LIGHT_AND_DARK, Page
 
@@ -42,19 +41,11 @@ def script(folder: Path, name: str, monkeypatch: pytest.MonkeyPatch) -> ModuleTy
 @pytest.fixture(scope="module")
 def site(tmp_path_factory) -> Path:
     """The site, as `make docs` makes it."""
-    return built(tmp_path_factory.mktemp("site"))
-
-
-@pytest.fixture(scope="module")
-def students_site(tmp_path_factory) -> Path:
-    return built(tmp_path_factory.mktemp("students"), "-t", "students")
-
-
-def built(out: Path, *options: str) -> Path:
+    out: Path = tmp_path_factory.mktemp("site")
     for module in ("sphinx", "furo", "myst_parser"):
         pytest.importorskip(module, reason=f"there is no {module} here: pip install 'raftlab[docs]'")
     made = subprocess.run(
-        [sys.executable, "-m", "sphinx", "-q", "-n", "-W", "--keep-going", "-b", "html", *options, str(DOCS), str(out)],
+        [sys.executable, "-m", "sphinx", "-q", "-n", "-W", "--keep-going", "-b", "html", str(DOCS), str(out)],
         env={**os.environ, "PYTHONPATH": os.pathsep.join([str(ROOT), *sys.path])},
         capture_output=True,
         text=True,
@@ -105,19 +96,17 @@ def test_the_sidebar_has_one_section_for_each_reader(site):
 
 
 @pytest.mark.weekly
-@pytest.mark.parametrize("fixture", ["site", "students_site"])
-def test_the_sidebar_has_six_entries_for_students_and_each_page_once(request, fixture):
-    out = request.getfixturevalue(fixture)
-    front = (out / "index.html").read_text(encoding="utf-8")
+def test_the_sidebar_has_six_entries_for_students_and_each_page_once(site):
+    front = (site / "index.html").read_text(encoding="utf-8")
     rows = re.findall(r'<li class="toctree-l(\d)[^>]*><a [^>]*href="([^"]+)"', front)
     sections = "".join(depth for depth, _ in rows).split("1")[1:]
-    pages = {page.relative_to(out).as_posix() for page in out.rglob("*.html")}
+    pages = {page.relative_to(site).as_posix() for page in site.rglob("*.html")}
     unlisted = re.compile(r"(index|genindex|search|py-modindex)\.html|(timelines|print|_static)/.*")
 
     assert rows[0] == ("1", "guides/student.html")
     assert sections[0].count("2") == 6
     assert sorted(address for _, address in rows) == sorted(page for page in pages if not unlisted.fullmatch(page))
-    assert "../handouts/2d.html" in Links(article_of(out / "menu" / "the-parts.html")).targets
+    assert "../handouts/2d.html" in Links(article_of(site / "menu" / "the-parts.html")).targets
 
 
 def article_of(page: Path) -> str:
@@ -131,18 +120,6 @@ def test_each_group_of_the_students_menu_has_a_file_for_its_page(monkeypatch):
     branch_by_page = script(DOCS, "navigation", monkeypatch).branches(pages, pages)
     groups = {DOCS / f"{page}.rst" for page, branch in branch_by_page.items() if branch.title}
     assert groups == {*DOCS.glob("menu/*")}
-
-
-@pytest.mark.weekly
-def test_the_students_site_has_exactly_their_pages(students_site):
-    out = students_site
-
-    pages = {f"docs/{page.relative_to(out).with_suffix('.md').as_posix()}" for page in out.rglob("*.html")}
-    released = {file for file in load_manifest(ROOT).released() if re.fullmatch(r"docs/.*\.md", file)}
-    assert {page for page in pages if (ROOT / page).exists()} == {"docs/index.md", *released}
-    assert "install.py" in (out / "index.html").read_text(encoding="utf-8")
-    assert not {page.stem for page in out.glob("timelines/*")} & {page.stem for page in DOCS.glob("gallery/*.json")}
-    assert files_with_answers({str(file): file.read_bytes() for file in out.rglob("*") if file.is_file()}) == []
 
 
 @pytest.mark.slow

@@ -1,4 +1,4 @@
-"""Arranges the students' pages in a menu. The website of `tester handouts` and both Sphinx sites show this menu."""
+"""Arranges the students' pages in a menu. The website of `tester handouts` and the manual show this menu."""
 
 from __future__ import annotations
 

@@ -1,6 +1,6 @@
 """Renders the pages of a students' lab as HTML.
 
-Each result is one file that contains its pictures. Paper has no dark scheme and no links, so pictures are light, and a
+Each result contains its pictures. Paper has no dark scheme and no links, so pictures are light, and a
 link that cannot be followed gets a number, which a list at the end explains. The same lab gives the same HTML.
 """
 
@@ -8,7 +8,6 @@ from __future__ import annotations
 
 import base64
 import mimetypes
-import posixpath
 import re
 import tomllib
 from collections.abc import Mapping, Sequence
@@ -24,15 +23,13 @@ from pygments.lexers import get_lexer_by_name
 from pygments.util import ClassNotFound
 
 from tester.instructor.release.handout_headers import HANDOUTS, handout_of, title_of
-from tester.instructor.release.handouts.menu import GUIDE, THE_PARTS, students_menu
-from tester.instructor.release.page_links import WEB_ADDRESS, target_of
+from tester.instructor.release.page_links import WEB_ADDRESS, anchor_of, target_of
 from tester.instructor.release.schedule import Assignment
-from tester.parts import PARTS
 
 ATTACHMENTS = "files"
 
 GENERATOR = '<meta name="generator" content="tester handouts">'
-"""Marks the pages that this module has made, so that a later command may replace them."""
+"""Marks the website's front page, so that a later command may replace the website."""
 
 _MOST_COLUMNS = 90
 """A block of code with longer lines, such as a report, extends into the margins of the paper."""
@@ -44,6 +41,7 @@ _SHORT_COMMAND = re.compile(r"(?<!<td>)<code>(?=[^<\n]{0,70}</code>)(?=[^<]*--\w
 """Begins a command that has an option and fits into a line. A line break after "--" would look like a space."""
 
 _LINK = re.compile(r'<a href="([^"]+)"[^>]*>(.*?)</a>', re.DOTALL | re.IGNORECASE)
+_SOURCE = re.compile(r'<(?P<tag>\w+) src="(?P<address>[^"]+)"')
 _TAG_WITH_ADDRESS = re.compile(
     r"""<(?P<tag>\w+)(?P<before>(?:\s(?:[^<>"']|"[^"]*"|'[^']*')*?)??)\s(?P<name>href|src)\s*=\s*"""
     r"""(?P<quote>["'])?(?P<address>(?(quote).*?|[^\s>]+))(?(quote)(?P=quote))""",
@@ -77,106 +75,72 @@ class Pages:
         place_by_part = {part: place for place, part in enumerate(order)}
         return sorted(files, key=lambda file: (place_by_part.get(handout_of(file), len(order)), name_of(file)))
 
-    def site(self, printed: Sequence[str]) -> dict[str, str]:
-        """Returns the website's files by name. Its front page links to the PDF files of the pages in `printed`."""
+    def on_screen(self, file: str) -> str:
+        """Returns the content of one page of the website. It keeps raftlab's comments, which mark the told runs."""
+        return self._body(file, _Links(file, self.addresses, is_on_paper=False))
+
+    @property
+    def addresses(self) -> dict[str, str]:
+        """The address of each page and attachment on the website, by its path in the lab."""
         addresses = {file: f"{quote(name_of(file))}.html" for file in self.files}
-        addresses |= {file: quote(place_on_site(file)) for file in self.attachments}
-        site = {f"{name_of(file)}.html": self._on_the_web(file, addresses) for file in self.files}
-        front = f"<h1>{self._heading}</h1>{self._version}{self._menu(addresses, printed)}"
-        if printed:
-            front += '<p><a href="all.pdf">All handouts as one PDF file</a></p>'
-        front += self._list_of_attachments(addresses)
-        return {"index.html": self._document(self._heading, front), **site}
+        return addresses | {file: quote(place_on_site(file)) for file in self.attachments}
 
     def on_paper(self, file: str, line_height: float) -> str:
         """Returns one page that is handed out alone. It names the other pages by their paths, without a link."""
-        body = _with_anchors(self._body(file, _Links(file, {}, is_on_paper=True)))
+        body = _with_anchors(self._printed_body(file, {}))
         article = f'<article style="line-height: {line_height}">{body}</article>'
-        return self._document(self._title(file), article)
+        return self._document(self.title(file), article)
 
     def booklet(self, line_heights: Mapping[str, float]) -> str:
         """Returns one document with a table of contents. `line_heights` has its pages, each with its line height."""
         addresses = {file: f"#{quote(name_of(file))}" for file in line_heights}
-        rows = "".join(f'<li><a href="{address}">{self._title(file)}</a></li>' for file, address in addresses.items())
-        pieces = [f"<nav><h1>{self._heading}</h1>{self._version}<ol>{rows}</ol></nav>"]
+        rows = "".join(f'<li><a href="{address}">{self.title(file)}</a></li>' for file, address in addresses.items())
+        pieces = [f"<nav><h1>{self.heading}</h1>{self.version}<ol>{rows}</ol></nav>"]
         for file, line_height in line_heights.items():
-            body = self._body(file, _Links(file, addresses, is_on_paper=True))
+            body = self._printed_body(file, addresses)
             pieces.append(f'<article id="{escape(name_of(file))}" style="line-height: {line_height}">{body}</article>')
-        return self._document(self._heading, "\n".join(pieces))
+        return self._document(self.heading, "\n".join(pieces))
 
     @property
-    def _heading(self) -> str:
+    def heading(self) -> str:
         return f"{escape(self.course or 'raftlab')}: the handouts"
 
     @property
-    def _version(self) -> str:
+    def version(self) -> str:
         return f'<p class="of">raftlab {tomllib.loads(self.tree["pyproject.toml"].decode())["project"]["version"]}</p>'
 
-    def _menu(self, addresses: Mapping[str, str], printed: Sequence[str]) -> str:
-        link_by_page = {}
-        for file in self.files:
-            link = f'<a href="{addresses[file]}">{self._title(file)}</a>'
-            if file in printed:
-                link += f' (<a href="{quote(name_of(file))}.pdf">PDF</a>)'
-            link_by_page[file.removeprefix("docs/").removesuffix(".md")] = link
-        for assignment in self.schedule:  # a part that has not opened yet has no page
-            page = f"handouts/{assignment.part.lower()}"
-            link_by_page.setdefault(page, escape(f"Part {assignment.part}: {PARTS[assignment.part]}"))
-            if dates := assignment.dates([handout_of(file) for file in self.files]):
-                link_by_page[page] += f"<br><small>{escape(dates)}</small>"
-        entries = []
-        for entry in students_menu(link_by_page, [assignment.part for assignment in self.schedule]):
-            label = link_by_page[entry.page] if entry.page else entry.title
-            if entry.below:
-                links = [link_by_page[page] for page in entry.below]
-                state = " open" if entry.title == THE_PARTS else ""
-                entries.append(f"<details{state}><summary>{label}</summary>{_list(links)}</details>")
-            else:
-                entries.append(label)
-        guide = f"<p>Start here: {link_by_page[GUIDE]}</p>" if GUIDE in link_by_page else ""
-        return f'{guide}<div class="menu">{_list(entries)}</div>'
-
-    def _list_of_attachments(self, addresses: Mapping[str, str]) -> str:
-        links = [f'<a href="{addresses[file]}">{escape(posixpath.basename(file))}</a>' for file in self.attachments]
-        return f"<h2>Files</h2>{_list(links)}" if links else ""
-
-    def _title(self, file: str) -> str:
+    def title(self, file: str) -> str:
         """Returns a page's title as HTML without tags."""
         return re.sub(r"<[^>]*>", "", MarkdownIt().renderInline(title_of(file, self.tree[file].decode())))
 
-    def _on_the_web(self, file: str, addresses: Mapping[str, str]) -> str:
-        body = _with_anchors(self._body(file, _Links(file, addresses, is_on_paper=False)))
-        return self._document(self._title(file), f"<article>{body}</article>")
-
     def _document(self, title: str, body: str) -> str:
-        style = Path(__file__).with_name("pages.css").read_text(encoding="utf-8")
+        style = Path(__file__).with_name("paper.css").read_text(encoding="utf-8")
         style += f"@page {{ size: {self.paper}; }}\n{HtmlFormatter(style='default').get_style_defs('pre')}"
         return (
             '<!doctype html>\n<html lang="en"><meta charset="utf-8">\n'
-            f'<meta name="viewport" content="width=device-width">{GENERATOR}\n'
             f"<title>{title}</title>\n<style>{style}</style>\n{body}\n</html>\n"
         )
+
+    def _printed_body(self, file: str, addresses: Mapping[str, str]) -> str:
+        html = re.sub(r"<!--.*?-->", "", self._body(file, _Links(file, addresses, is_on_paper=True)), flags=re.DOTALL)
+        # If only the space before such a tag overflows, WeasyPrint gives the previous word a line of its own.
+        html = re.sub(r"(?<=[^>\s]) (?=<(?:code|em|strong|a)\b)", "<span> </span>", _with_code_fitted(html))
+        return html.replace("</h1>", f"</h1>{self.version}", 1)
 
     def _body(self, file: str, links: _Links) -> str:
         """Returns a page's text as HTML."""
         markdown = MarkdownIt("commonmark", {"highlight": _highlighted}).enable("table")
         markdown.add_render_rule("softbreak", lambda *_: " ")
-        # raftlab's own pages have comments for its tools.
-        html = re.sub(r"<!--.*?-->", "", markdown.render(self.tree[file].decode()), flags=re.DOTALL)
-        html = _TAG_WITH_ADDRESS.sub(_with_address_first, html)
-        html = re.sub(r'<(?P<tag>\w+) src="(?P<address>[^"]+)"', lambda found: self._picture(file, found), html)
-        html = _LINK.sub(links.rewritten, _with_code_fitted(html)) + links.notes()
-        if links.is_on_paper:
-            # If only the space before such a tag overflows, WeasyPrint gives the previous word a line of its own.
-            html = re.sub(r"(?<=[^>\s]) (?=<(?:code|em|strong|a)\b)", "<span> </span>", html)
-        return html.replace("</h1>", f"</h1>{self._version}", 1)
+        html = _TAG_WITH_ADDRESS.sub(_with_address_first, markdown.render(self.tree[file].decode()))
+        html = _SOURCE.sub(lambda found: self._picture(file, found, is_on_paper=links.is_on_paper), html)
+        return _LINK.sub(links.rewritten, html) + links.notes()
 
-    def _picture(self, file: str, found: re.Match[str]) -> str:
+    def _picture(self, file: str, found: re.Match[str], *, is_on_paper: bool) -> str:
         path = target_of(file, unescape(found["address"]))
         if path not in self.tree:  # it is on another site
             return found[0]
         content = self.tree[path]
-        if path.endswith(".svg"):
+        if is_on_paper and path.endswith(".svg"):
             content = light(content.decode(errors="replace")).encode()
         return f'<{found["tag"]} src="data:{mimetypes.guess_type(path)[0]};base64,{base64.b64encode(content).decode()}"'
 
@@ -189,6 +153,10 @@ def name_of(file: str) -> str:
 def place_on_site(attachment: str) -> str:
     """Returns a path in a folder of its own, so that a course's 2b.pdf does not clash with the printed handout."""
     return f"{ATTACHMENTS}/{attachment.removeprefix('docs/')}"
+
+
+def plain_text(html: str) -> str:
+    return unescape(re.sub(r"<[^>]*>", "", html))
 
 
 def light(svg: str) -> str:
@@ -210,10 +178,6 @@ def _highlighted(code: str, language: str, _: str) -> str:
         return escape(code)
 
 
-def _list(items: Sequence[str]) -> str:
-    return f"<ul>{''.join(f'<li>{item}</li>' for item in items)}</ul>"
-
-
 def _with_code_fitted(html: str) -> str:
     """Marks where code needs more room, where it may wrap, and where it must not."""
     html = re.sub(r"<pre>(.*?)</pre>", _marked_if_wide, html, flags=re.DOTALL)
@@ -222,7 +186,7 @@ def _with_code_fitted(html: str) -> str:
 
 
 def _marked_if_wide(block: re.Match[str]) -> str:
-    lines = unescape(re.sub(r"<[^>]*>", "", block[1])).splitlines()
+    lines = plain_text(block[1]).splitlines()
     is_wide = any(len(line) > _MOST_COLUMNS for line in lines)
     return f'<pre class="wide">{block[1]}</pre>' if is_wide else block[0]
 
@@ -233,8 +197,7 @@ def _with_anchors(html: str) -> str:
 
 def _with_anchor(heading: re.Match[str]) -> str:
     """Gives a heading the name by which links in Markdown refer to it."""
-    words = unescape(re.sub(r"<[^>]*>", "", heading[2])).lower()
-    anchor = re.sub(r"[^\w -]", "", words).replace(" ", "-")
+    anchor = anchor_of(plain_text(heading[2]))
     return f'<{heading[1]} id="{anchor}">{heading[2]}</{heading[1]}>'
 
 

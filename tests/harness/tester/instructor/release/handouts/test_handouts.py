@@ -12,9 +12,10 @@ from types import ModuleType
 import pytest
 
 from tester.course.update.changes import Release
-from tester.instructor.release.handouts import command
+from tester.instructor.release.handouts import command, website
 from tester.instructor.release.handouts.pages import Pages, light
 from tester.instructor.release.handouts.pdf_files import Printout, pdf_files, weasy_printer
+from tester.instructor.release.handouts.story_runs import Story
 from tester.instructor.release.release_rules import load_manifest
 from tests.harness.conftest import ROOT
 from tests.harness.docs.test_site import Links
@@ -34,7 +35,8 @@ def pages() -> Pages:
 
 @pytest.fixture
 def course(tmp_path, monkeypatch):
-    """A course's folder. In place of a PDF file, the command writes the HTML that it would convert."""
+    """A course's folder. The command makes no runs, and writes the HTML that it would convert in place of a PDF."""
+    monkeypatch.setattr(website, "story_pages", lambda name: {f"timelines/{name}.html": b""})
     monkeypatch.chdir(tmp_path)
     monkeypatch.setattr(command, "weasy_printer", lambda: lambda html: Printout(html.encode, end=1.0))
     rules = b'name = "<b>A & B</b>"\nparts = ["2B"]\ndue = 2030-10-01T23:59:00Z\ninstructor.paper = "letter"\n'
@@ -50,15 +52,19 @@ def test_a_course_gets_its_own_handouts_and_no_outdated_file_stays(course):
     assert printed.keys() == {"0", "2b", "2b-ours", "asyncio", "simulator", "storms", "threads", "all"}
     for text in (printed["2b"], printed["all"], Path("handouts/2b.html").read_text()):
         assert "1 October 2030" in text
-        assert "size: letter" in text
         assert "&lt;b&gt;A &amp; B&lt;/b&gt;" in text
         assert "<b>" not in text
+    assert "size: letter" in printed["2b"]
     assert f"data:image/png;base64,{base64.b64encode(PICTURE).decode()}" in printed["2b-ours"]
     assert "to do" not in printed["2b-ours"]
 
-    Path("handouts/slides.pdf").touch()
+    make_folder(Path("handouts"), {"slides.pdf": b"", "static/logo.png": b""})
+    Path("course.toml").write_text(Path("course.toml").read_text().replace('["2B"]', '["2A"]'))
+    assert len([*Path("handouts").rglob("no-consistency-check.html")]) == 1
     assert run_tester("handouts", "--no-pdf")[0] == 0
     assert [file.name for file in Path("handouts").glob("*.pdf")] == ["slides.pdf"]
+    assert Path("handouts/static/logo.png").exists()
+    assert [*Path("handouts").rglob("no-consistency-check.html"), *Path("handouts").glob("2b*")] == []
 
 
 @pytest.mark.parametrize(
@@ -72,9 +78,10 @@ def test_a_mistake_is_named(course, arguments, said):
     assert Path("grades/index.html").read_bytes() == b"the class page"
 
 
-def test_the_missing_extra_is_named_before_anything_is_written(tmp_path, monkeypatch):
-    monkeypatch.setitem(sys.modules, "weasyprint", None)
-    code, printed = run_tester("handouts", str(tmp_path / "out"))
+@pytest.mark.parametrize(("module", "option"), [("weasyprint", "--pdf"), ("furo", "--no-pdf")])
+def test_the_missing_extra_is_named_before_anything_is_written(tmp_path, monkeypatch, module, option):
+    monkeypatch.setitem(sys.modules, module, None)
+    code, printed = run_tester("handouts", str(tmp_path / "out"), option)
     assert (code, "extra `docs`" in printed, (tmp_path / "out").exists()) == (2, True, False)
 
 
@@ -89,25 +96,28 @@ def test_a_handout_that_quotes_the_solution_is_not_printed(course, pages, monkey
 
 
 @pytest.mark.slow
-def test_every_link_of_the_website_and_of_the_booklet_leads_somewhere(pages):
-    site = {name: Links(page) for name, page in pages.site([]).items()}
-    site["booklet"] = Links(pages.booklet({file: 1.4 for file in pages.files if "/handouts/" in file}))
-    assert {f"{page.stem}.html" for page in (ROOT / "docs/handouts").glob("*.md")} < site.keys()
-    for name, links in site.items():
-        for target in (target for target in links.targets if not target.startswith(("https://", "data:image/svg"))):
-            file, _, anchor = target.partition("#")
-            assert anchor in {"", *site[file or name].ids}, f"{name}: {target}"
+def test_private_text_that_only_the_website_shows_in_one_piece_is_found(course):
+    Path("secret").write_text("0123456789abcdef" * 2)
+    Path("docs/handouts/2b-ours.md").write_text("# Ours\n\n## 0123456789abcdef**0123456789abcdef**\n")
+    code, printed = run_tester("handouts")
+    assert (code, Path("handouts").exists()) == (2, False)
+    assert re.findall(r"(\S+) contains your secret", printed) == ["2b-ours.html", "searchindex.js"]
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("printed", [[], ["docs/handouts/0.md", "docs/handouts/2b.md"]], ids=["no PDF", "PDF"])
-def test_the_front_page_shows_six_entries_and_links_to_each_file_once(pages, printed):
-    site = pages.site(printed)
-    front = site.pop("index.html")
-    folded = re.sub(r"</summary>.*?</details>", "", front)
+def test_a_run_that_cannot_be_made_is_left_out_with_a_warning(pages, monkeypatch):
+    monkeypatch.setattr(Story, "is_told_by", lambda *_: False)
+    one_page = Pages({path: pages.tree[path] for path in ["docs/handouts/3a.md"]}, "", "a4")
+    files, [warning] = website.told_runs(one_page)
+    assert (files, warning.startswith("3a.html lacks")) == ({}, True)
 
-    assert folded.count("<li>") == 6
-    assert sorted(Links(front).targets) == sorted([*site, *(["0.pdf", "2b.pdf", "all.pdf"] if printed else [])])
+
+@pytest.mark.slow
+def test_every_link_of_the_booklet_leads_somewhere(pages):
+    links = Links(pages.booklet({file: 1.4 for file in pages.files if "/handouts/" in file}))
+    targets = {target for target in links.targets if not target.startswith(("https://", "data:image/svg"))}
+    assert "#2a" in targets
+    assert targets <= {f"#{anchor}" for anchor in links.ids}
 
 
 @pytest.mark.slow
@@ -133,7 +143,7 @@ def test_a_file_is_on_the_website_while_a_page_links_to_it(course):
     Path("docs/handouts/2b.pdf").write_bytes(b"%PDF")
 
     run_tester("handouts")
-    [target] = Links(Path("handouts/2b-ours.html").read_text()).targets
+    [target] = re.findall(r'href="([^"]+)">slides', Path("handouts/2b-ours.html").read_text())
     assert Path("handouts", target).read_bytes() == b"%PDF"
 
     page.write_text("no slides")
@@ -150,8 +160,9 @@ def test_another_course_file_does_not_replace_the_handouts(course):
 
 
 @pytest.mark.weekly
-def test_a_linked_page_does_not_replace_the_front_page(course):
-    make_folder(Path(), {"docs/handouts/0-ours.md": b"[a](../index.md)", "docs/index.md": b""})
+@pytest.mark.parametrize("name", ["index", "search"])
+def test_a_linked_page_does_not_replace_a_page_of_the_website(course, name):
+    make_folder(Path(), {"docs/handouts/0-ours.md": f"[a](../{name}.md)".encode(), f"docs/{name}.md": b""})
     code, printed = run_tester("handouts")
     assert (code, "would have the same name" in printed) == (2, True)
 
@@ -166,7 +177,7 @@ def test_on_paper_a_link_is_a_number_that_a_list_at_the_end_explains(pages):
 
 @pytest.mark.slow
 def test_the_website_needs_no_numbers_for_the_links_that_work(pages):
-    page = with_page(pages, "[a](storms.md), [b](https://example.org), [c](../../raft/raft.py)").site([])["ours.html"]
+    page = with_page(pages, "[a](storms.md), [b](https://example.org), [c](../../raft/raft.py)").on_screen(OWN_PAGE)
     assert re.findall(r"(\w)(?:</a>)?<sup>(\d)</sup>", page) == [("c", "1")]
 
 
