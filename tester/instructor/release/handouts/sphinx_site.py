@@ -6,7 +6,9 @@ no page can make Sphinx read a file, as MyST's `include` would, so the site has 
 
 from __future__ import annotations
 
+import contextlib
 import io
+import logging
 import re
 from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
@@ -58,10 +60,21 @@ def built_site(title: str, page_by_name: Mapping[str, WebPage]) -> dict[str, byt
         sources.mkdir()
         for name, page in page_by_name.items():
             (sources / f"{name}{_SUFFIX}").write_bytes(msgspec.json.encode(page))
-        with patch_docutils(None), docutils_namespace():
+        with patch_docutils(None), docutils_namespace(), _logging_unchanged():
             Sphinx(sources, None, out, doctrees, "html", settings, status=None, warning=io.StringIO()).build()
         files = (file for file in sorted(out.rglob("*")) if file.is_file() and not file.name.endswith(_UNUSED))
         return dict(_for_any_host(file.relative_to(out).as_posix(), file.read_bytes()) for file in files)
+
+
+@contextlib.contextmanager
+def _logging_unchanged() -> Iterator[None]:
+    """Disarms the call of `logging.basicConfig` in furo's colours, after which WeasyPrint would print all its steps."""
+    handler = logging.NullHandler()
+    logging.root.addHandler(handler)
+    try:
+        yield
+    finally:
+        logging.root.removeHandler(handler)
 
 
 def _for_any_host(path: str, content: bytes) -> tuple[str, bytes]:

@@ -18,6 +18,7 @@ from typing import Any
 
 from labrpc.base.verdict import Verdict
 from labrpc.errors import UsageError
+from tester.base.course_parts import Declarations, activate, active_course
 from tester.base.material import place_of, reference_root
 from tester.clusters.run import Options, Run
 from tester.engine.attempt import Attempt, attempt
@@ -98,8 +99,19 @@ def story_tables() -> list[dict[str, Any]]:
 def story_pages(name: str) -> dict[str, bytes]:
     """Returns the `run_pages` of the story `name`. Raises `UsageError` if its run has changed."""
     [table] = [table for table in story_tables() if table["name"] == name]
-    with Story(name, table["test"], table["seed"], table["rule"]).failing() as ended:
+    with _without_course(), Story(name, table["test"], table["seed"], table["rule"]).failing() as ended:
         return run_pages(name, ended)
+
+
+@contextlib.contextmanager
+def _without_course() -> Iterator[None]:
+    """Sets the active course aside. Its own packages and its rule about data races are no part of a told run."""
+    course = active_course()
+    activate(Declarations())
+    try:
+        yield
+    finally:
+        activate(course)
 
 
 def run_pages(name: str, ended: Attempt) -> dict[str, bytes]:

@@ -5,18 +5,22 @@ from __future__ import annotations
 import base64
 import importlib
 import re
+import subprocess
 import sys
+import textwrap
 from pathlib import Path
 from types import ModuleType
 
 import pytest
 
+from tester.base.course_parts import use_course
 from tester.course.update.changes import Release
 from tester.instructor.release.handouts import command, website
 from tester.instructor.release.handouts.pages import Pages, light
 from tester.instructor.release.handouts.pdf_files import Printout, pdf_files, weasy_printer
-from tester.instructor.release.handouts.story_runs import Story
+from tester.instructor.release.handouts.story_runs import Story, story_pages
 from tester.instructor.release.release_rules import load_manifest
+from tester.parts import PARTS
 from tests.harness.conftest import ROOT
 from tests.harness.docs.test_site import Links
 from tests.harness.own_pytest import run_tester
@@ -102,6 +106,26 @@ def test_private_text_that_only_the_website_shows_in_one_piece_is_found(course):
     code, printed = run_tester("handouts")
     assert (code, Path("handouts").exists()) == (2, False)
     assert re.findall(r"(\S+) contains your secret", printed) == ["2b-ours.html", "searchindex.js"]
+
+
+@pytest.mark.slow
+def test_a_told_run_is_the_same_in_a_course_with_a_part_of_its_own():
+    without_course = story_pages("no-consistency-check")
+    use_course(ROOT / "docs/examples/own_part/course.toml")
+    assert story_pages("no-consistency-check") == without_course
+    assert "7A" in PARTS
+
+
+@pytest.mark.slow
+def test_building_the_website_prints_nothing_and_turns_no_logging_on():
+    program = """
+        import logging
+        from tester.instructor.release.handouts.sphinx_site import WebPage, built_site
+        built_site("a", {"index": WebPage("<h1>a</h1>")})
+        logging.getLogger("weasyprint.progress").info("a step")
+    """
+    ended = subprocess.run([sys.executable, "-c", textwrap.dedent(program)], capture_output=True, check=True)
+    assert ended.stdout + ended.stderr == b""
 
 
 @pytest.mark.slow
