@@ -90,8 +90,8 @@ def similar_command(
     fingerprints that the other submission contains. The similarity of the pair is
     the higher of these two percentages. A pair is shown as "equal" only if the
     compared files are the same, byte for byte. Equal submissions share one line,
-    and "Ann = Bo and Cid" compares two equal submissions with a third. A pair that
-    shares fewer than 8 fingerprints (about 15 lines) is never flagged.
+    and "Ann = Bo and Cid" compares two equal submissions with a third. A pair
+    that shares fewer than 8 fingerprints (about 15 lines) is never flagged.
 
     For example:
 

@@ -60,11 +60,11 @@ def handouts_command(
 ) -> None:
     """Print your course's handouts as PDF files and a website.
 
-    The website has the same pages as the lab that tester release writes, a search,
-    and the runs that the handouts tell. It starts at index.html. There is a PDF
-    file for the handout of each part in your course, and all.pdf contains all of
-    them. The command lists the files of yours that are on the website, so read
-    that list before you publish the folder.
+    The website has the same pages as the lab that tester release writes, a
+    search, and the runs that the handouts tell. It starts at index.html. There is
+    a PDF file for the handout of each part in your course, and all.pdf contains
+    all of them. The command lists the files of yours that are on the website, so
+    read that list before you publish the folder.
     docs/teaching/handouts.md explains how to add your own words. The command also
     tells you where the answers to the handouts' questions are installed.
 
