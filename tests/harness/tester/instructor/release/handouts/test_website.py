@@ -24,6 +24,7 @@ NAME = "<i>Systems</i> & co"
 RULES = f"""
 name = "{NAME}"
 parts = ["2A", "2B", "3A", "2C"]
+late.percent_per_day = 50
 part.2A = {{opens = 2020-09-01T00:00:00Z, due = 2020-09-20T12:00:00Z}}
 part.2B = {{opens = 2020-09-20T00:00:00Z, due = 2020-10-10T12:00:00Z}}
 part.3A = {{opens = 2020-10-10T00:00:00Z, due = 2120-10-20T12:00:00Z}}
