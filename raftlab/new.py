@@ -70,7 +70,9 @@ def _write_lab(named: Path, environment: Environment) -> str:
     environment.pip_install("-c", project / "constraints.txt", *needed)
     # Only the `tester` process gets the project on its path. Otherwise pip would consider the project installed.
     tester = f"import sys; sys.path.insert(0, {str(INSTALLED)!r}); from tester.cli import main; main()"
-    printed = run(python, "-I", "-X", "utf8", "-c", tester, "update" if is_lab(folder) else "new", "--", named)
+    command = python, "-I", "-X", "utf8", "-c", tester
+    # In another lab, `tester update` would exchange files with that lab.
+    printed = run(*command, "update", folder=folder) if is_lab(folder) else run(*command, "new", "--", named)
     wheel = newest_wheel(map(str, (folder / WHEELS).glob("*.whl")))
     environment.pip_install("--no-deps", wheel)
     return printed

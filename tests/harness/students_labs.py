@@ -14,7 +14,7 @@ from rich.console import Console
 from raftlab.labs import WHEELS
 from tester.course.update.apply import write_lab
 from tester.course.update.changes import Release
-from tester.course.update.update_tree import Update, UpdateRequest
+from tester.course.update.update_tree import Update
 from tester.instructor.release.build_release import unpacked_release
 from tester.instructor.release.harness_wheel import with_wheel
 from tests.harness.conftest import ROOT
@@ -70,7 +70,7 @@ def copy_bytecode(tree: Path) -> None:
 
 
 def update_to(lab: Path, release: Release) -> None:
-    Update(UpdateRequest(lab), release).carry_out(Console(quiet=True))
+    Update(lab, release).carry_out(Console(quiet=True))
 
 
 def update_lab(lab: Path, course: Path) -> None:

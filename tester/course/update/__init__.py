@@ -1,6 +1,8 @@
 """`tester update`: brings the corrections of a newer lab into the lab that a student works in.
 
-    the newer lab --update_tree.py--> release --+
+    two labs --lab_copy.py--> intact files --direction.py--> the newer release, and the lab that gets it
+
+    the newer release --------------------------+
     the lab's release.json --marker.py--> base -+--changes.py--> TreeChanges --apply.py--> the lab
     the lab's files ----------------------------+                   |
                                         changed_tests.py -----------+--report.py--> terminal

@@ -9,6 +9,7 @@ mention a file, the release stops. The folder student/ has the starter code, the
     given_raft.py      adds the reference Raft, once it can earn no more points
     harness_wheel.py   packs the harness
     hand_out.py        checks the folder that students get, and the course's own tests, before anything is written
+    issue_release.py   gives the release its time, by which students' updates tell newer from older
     handouts/          renders the lab's pages as a website and as PDF files
 
 Within `tester.instructor`, this folder may import only the layers from `samples` and `similar` down.

@@ -31,6 +31,7 @@ from tester.instructor.release.schedule import calendar_lines
 from tester.instructor.release.solution_lines import leaks, secret_lines
 from tester.instructor.release.students_tree import course_warnings
 from tester.instructor.release.trial_runs import try_own_tests
+from tester.instructor.release.update_advice import update_command_for
 from tester.parts import PACKAGES
 
 
@@ -66,10 +67,10 @@ def check_hand_out(console: Console, course: Course, release: Release, lab: Path
     list_own_files(console, course, own_files(manifest, release), changes)
 
 
-def announce_dates(console: Console, course: Course, release: Release) -> None:
-    """Prints the course's calendar, and what has become of its given Raft."""
+def announce_dates(console: Console, course: Course, release: Release, lab: Path) -> None:
+    """Prints the course's calendar, when to update `lab` next, and what has become of its given Raft."""
     if course.path is not None:
-        for line in calendar_lines(course, release.parts):
+        for line in calendar_lines(course, release.parts, update_command_for(course, lab)):
             say(console, line)
         announce_raft(console, course, release)
 

@@ -18,7 +18,9 @@ from tester.base.material import HARNESS_ROOT, reference_root
 from tester.base.shell_words import quoted
 from tester.course.commands import say
 from tester.course.update.apply import write_lab
+from tester.course.update.marker import marker_in
 from tester.instructor.release.build_release import checked_release
+from tester.instructor.release.issue_release import issued
 from tester.instructor.release.write_release import check_place, has_only
 
 
@@ -49,7 +51,7 @@ def new(
     """
     root = reference_root().resolve()
     check_place(root, folder)
-    release = checked_release(root)
+    release = issued(checked_release(root), folder, marker_in(folder))
     if not has_only(folder, release):
         raise UsageError(f"{folder} is not empty; name a folder that is empty or does not exist yet")
     write_lab(folder, release)

@@ -88,7 +88,7 @@ def list_own_files(console: Console, course: Course, files: Mapping[str, bytes],
         else:
             remark = "not checked, because raftlab cannot read all of it as text"
         if path in changes.edited:
-            remark += f"; edited in {changes.folder}"
+            remark += f"; edited in {changes.folder}, so students' `tester update` does not take it"
         elif path in changes.added:
             remark += f"; added to {changes.folder}"
         say(console, f"  {path} ({remark})")

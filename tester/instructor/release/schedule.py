@@ -88,11 +88,11 @@ def _check_dates(course: Course, assignment: Assignment) -> None:
         )
 
 
-def calendar_lines(course: Course, parts: tuple[str, ...]) -> Iterator[str]:
-    """Yields the course's calendar for the instructor, whose lab has these `parts`, and the date of the next update."""
+def calendar_lines(course: Course, parts: tuple[str, ...], update: str) -> Iterator[str]:
+    """Yields the course's calendar for the instructor, whose lab has these `parts`, and when to run `update` next."""
     schedule = schedule_of(course)
     if not any(assignment.opens for assignment in schedule):
-        yield f"parts in the lab: {listed(parts)}; to add one, list it under `parts`, and update the lab"
+        yield f"parts in the lab: {listed(parts)}; to add one, list it under `parts`, and run `{update}`"
         return
     yield f"part  {'opens':22}  due"
     for part, opens, due in schedule:
@@ -102,7 +102,9 @@ def calendar_lines(course: Course, parts: tuple[str, ...]) -> Iterator[str]:
     if later:
         date, _ = min(later)
         next_parts = listed([part for opens, part in later if opens == date])
-        yield f"next: on {short_time(date)}, update the lab with --course to hand out {next_parts}"
+        yield f"next: on {short_time(date)}, run `{update}` to hand out {next_parts}"
+    else:
+        yield f"the lab has all parts; after a change to your course, run `{update}`"
 
 
 def long_time(date: datetime.datetime) -> str:

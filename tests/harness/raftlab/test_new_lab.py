@@ -144,7 +144,7 @@ def test_the_newer_wheel_counts_in_a_lab_that_was_copied_over_an_older_one(relea
         shutil.copytree(lab_of_version(release, tmp_path / version, version), tmp_path / "lab", dirs_exist_ok=True)
     [newer_wheel] = (tmp_path / "lab" / WHEELS).glob("raftlab-0.10.0+*.whl")
     environment = Mock()
-    monkeypatch.setattr(new, "run", lambda *_: "")
+    monkeypatch.setattr(new, "run", lambda *_, **__: "")
 
     new._write_lab(tmp_path / "lab", environment)
 
