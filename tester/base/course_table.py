@@ -132,7 +132,12 @@ class CourseTable:
         return tuple(texts)
 
     def files(self, key: str) -> tuple[str, ...]:
-        paths = self.texts(key, 'files, such as ["docs/handouts/2a-answers.md"]')
+        """Reads a list of files, or a table whose keys are files. In a table, `false` leaves a file out."""
+        value = self.value(key)
+        if isinstance(value, dict):
+            paths = tuple(path for path in value if value[path] is not False)
+        else:
+            paths = self.texts(key, 'files, such as ["docs/handouts/2a-answers.md"]')
         return tuple(Path(path).as_posix() for path in paths)
 
     def whole(self, key: str, default: int, least: int, most: int) -> int:

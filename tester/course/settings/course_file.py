@@ -83,6 +83,7 @@ class Course(Declarations):
         due: the due date of the parts that have none of their own.
         calendar: the dates that the key `start` supplies, by part.
         raft_date: the value of `given_raft`, if it is a date.
+        publish_dates: the dates in the key `publish`, by the path of the file.
         of_part, of_test: the settings of the parts and of the tests that have a table.
     """
 
@@ -94,6 +95,7 @@ class Course(Declarations):
     due: datetime.datetime | None
     calendar: Mapping[str, Dates]
     raft_date: datetime.datetime | None
+    publish_dates: Mapping[str, datetime.datetime]
     late: LateRule
     slip_days: int | None
     notice: str
@@ -175,6 +177,7 @@ def course_from(declared: Declarations) -> Course:
         due=top.date("due", timezone),
         calendar=_read_calendar(top, timezone),
         raft_date=_read_raft_date(top.table(INSTRUCTOR), timezone),
+        publish_dates=_read_publish_dates(top.table(INSTRUCTOR), timezone),
         late=late,
         slip_days=slip_days,
         notice=top.paragraphs("notice"),
@@ -212,6 +215,19 @@ def _read_calendar(top: CourseTable, timezone: zoneinfo.ZoneInfo | None) -> dict
 def _read_raft_date(instructor: CourseTable, timezone: zoneinfo.ZoneInfo | None) -> datetime.datetime | None:
     is_flag = isinstance(instructor.value("given_raft"), bool)
     return None if is_flag else instructor.beginning("given_raft", timezone)
+
+
+def _read_publish_dates(instructor: CourseTable, timezone: zoneinfo.ZoneInfo | None) -> dict[str, datetime.datetime]:
+    if not isinstance(instructor.value("publish"), dict):
+        return {}
+    table = instructor.table("publish")
+    date_by_path = {}
+    for path, value in table.data.items():
+        if not isinstance(value, bool | datetime.date):
+            raise table.wrong(path, f'is {value!r}, not a date; write a line such as "docs/answers.md" = 2026-11-16')
+        if not isinstance(value, bool) and (date := table.beginning(path, timezone)):
+            date_by_path[Path(path).as_posix()] = date
+    return date_by_path
 
 
 def _read_python(top: CourseTable) -> str:

@@ -126,7 +126,7 @@ class InstructorTable:
 
     @property
     def published_files(self) -> set[str]:
-        """The paths of the files that students may get although they contain a solution or an answer."""
+        """The paths under `publish`. Students may get these files despite a solution or an answer, in due time."""
         return set(self.value("publish") or ())
 
     def default(self, key: str, part: str = "") -> Path | None:

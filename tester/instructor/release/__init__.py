@@ -6,6 +6,7 @@ mention a file, the release stops. The folder student/ has the starter code, the
     students_tree.py   collects all files, with a course's own parts and pages, and without its secret tests
     schedule.py        decides which parts are open
     build_release.py   searches the files for private text, and keeps those of the open parts
+    publication.py     decides whether `publish` lets a file with private text go out today
     given_raft.py      adds the reference Raft, once it can earn no more points
     harness_wheel.py   packs the harness
     hand_out.py        checks the folder that students get, and the course's own tests, before anything is written

@@ -53,7 +53,7 @@ def unpacked_release(root: Path, course: Course = NO_COURSE, earlier: Marker | N
     parts = chosen_parts(course, earlier)
     release = whole_release(manifest, course, parts)
     courses_files = own_files(manifest, release)
-    check_own_files(manifest, course, release.files, courses_files)
+    check_own_files(manifest, course, release.files, courses_files, earlier)
     raftlabs_files = {path: content for path, content in release.files.items() if path not in courses_files}
     stop_if_wrong(leaks(secret_lines(manifest), raftlabs_files), "nothing was released, since the lab has errors")
     return replace(_with_only(parts, release, manifest, course), python=_python_of(course, earlier))

@@ -24,6 +24,7 @@ from tester.course.update.marker import digest_of, marker_in
 from tester.instructor.release.handout_headers import HANDOUTS, handout_of
 from tester.instructor.release.page_comments import myst_comments, without_comments
 from tester.instructor.release.page_links import linked_paths
+from tester.instructor.release.publication import is_awaited
 from tester.instructor.release.release_rules import Manifest
 from tester.instructor.release.solution_lines import stop_if_wrong
 from tester.parts import PACKAGES, TABLE, is_among
@@ -34,7 +35,7 @@ _PAGE_OF_A_HANDOUT = re.compile(rf"{HANDOUTS}/[0-9][a-z]?(-[^/]*)?\.md")
 def course_pages(manifest: Manifest, course: Course, parts: Collection[str] = ()) -> dict[str, bytes]:
     """Returns the pages of the active `course` without comments, and the files that they link to, by path in the lab.
 
-    If `parts` are given, the pages of other parts are left out.
+    If `parts` are given, the pages of other parts are left out. So is a file whose date under `publish` has not come.
 
     Raises:
         UsageError: a file cannot be read, or a page is not UTF-8 or does not close a comment.
@@ -42,7 +43,8 @@ def course_pages(manifest: Manifest, course: Course, parts: Collection[str] = ()
     if course.path is None:
         return {}
     released = manifest.released()
-    available = [path for path in _own_documents(course.folder) if is_among(path, parts)]
+    documents = _own_documents(course.folder)
+    available = [path for path in documents if is_among(path, parts) and not is_awaited(course, path)]
     queue = [path for path in available if path in released or _is_page_of_a_handout(path)]
     pages = {}
     for path in queue:  # the loop appends the files that it finds links to
@@ -75,7 +77,8 @@ def page_warnings(manifest: Manifest, course: Course, tree: Collection[str]) -> 
             f"students get your version of {some(replaced, 20)}, so raftlab's corrections will not reach them there; "
             f"if you only want to add text, use the key `notice` in {FILE} instead"
         )
-    if unused := withheld_files(manifest, course, tree):
+    unused = [path for path in withheld_files(manifest, course, tree) if not is_awaited(course, path)]
+    if unused:
         yield (
             f"students do not get your {', '.join(unused)}; to hand out a file, put it below docs in a course's folder "
             f"outside the lab, and link to it from a page such as {HANDOUTS}/2a-notes.md or {HANDOUTS}/0-rules.md"

@@ -5,8 +5,6 @@ Students choose whether to copy the folder over their own raft/, so grading does
 
 from __future__ import annotations
 
-import datetime
-import math
 import time
 from collections.abc import Collection
 from dataclasses import replace
@@ -16,12 +14,11 @@ from rich.console import Console
 from labrpc.errors import UsageError
 from tester.course.commands import say
 from tester.course.settings.course_file import Course
-from tester.course.settings.course_rules import rules_of
-from tester.course.settings.days_late import time_after
 from tester.course.update.changes import GIVEN_RAFT, Release
 from tester.course.update.marker import Marker
+from tester.instructor.release.end_of_points import end_of_points
+from tester.instructor.release.publication import is_outdated, today_in_toml, why_points_are_open
 from tester.instructor.release.schedule import short_time
-from tester.instructor.roster.extensions import extended_deadlines
 from tester.instructor.similar.similar_code import skeleton_and_reference
 from tester.parts import PARTS, is_raft_part, with_foundations
 
@@ -30,11 +27,13 @@ def with_raft_if_due(release: Release, course: Course, earlier: Marker | None) -
     """Adds the Raft if its time has come, or if the lab with the marker `earlier` has it already.
 
     Raises:
-        UsageError: the course gives a Raft, but its time is unknown or never comes.
+        UsageError: the course gives a Raft, but its time is unknown, never comes, or is an earlier semester's.
     """
     was_given = earlier is not None and _has_raft(earlier.files)
-    if not was_given and (not course.instructor.value("given_raft") or _awaited(course, release.parts)):
-        return release
+    if not was_given:
+        if not course.instructor.value("given_raft") or _awaited(course, release.parts):
+            return release
+        _check_date(course, earlier)
     _, reference = skeleton_and_reference("raft")
     given = {GIVEN_RAFT + path.removeprefix("raft/"): source for path, source in reference.items()}
     return replace(release, files={**release.files, **given})
@@ -57,11 +56,11 @@ def _awaited(course: Course, parts: Collection[str]) -> str:
     if course.raft_date is not None:
         return f"after {short_time(course.raft_date)}" if time.time() < course.raft_date.timestamp() else ""
     try:
-        last = max(_ends_of_points(course), default=None)
+        last = max(filter(None, (end_of_points(course, part) for part in _raft_parts())), default=None)
     except UsageError as error:
         raise UsageError(
             f"{course.where}given_raft cannot tell when the solution of part 2 may be published, because {error}; "
-            "correct that, or name the day, such as given_raft = 2026-11-16"
+            f"correct that, or name the day, such as given_raft = {today_in_toml(course)}"
         ) from None
     conditions = []
     if last is not None and time.time() <= last.timestamp():
@@ -71,25 +70,17 @@ def _awaited(course: Course, parts: Collection[str]) -> str:
     return ", and ".join(conditions)
 
 
-def _ends_of_points(course: Course) -> list[datetime.datetime]:
-    """Returns, for each of the course's parts 2, the last moment at which any student's work can earn points.
+def _check_date(course: Course, earlier: Marker | None) -> None:
+    """Raises `UsageError` if the date of `given_raft` is an earlier semester's, and would give the Raft too early."""
+    if course.raft_date is None or not is_outdated(course, course.raft_date, earlier):
+        return
+    if why := why_points_are_open(course, _raft_parts()):
+        raise UsageError(
+            f"{course.where}nothing was handed out, because given_raft is {short_time(course.raft_date)}, which lies "
+            f"before this semester, and {why}; name a day of this semester, or, if students should have the solution "
+            f"today, write `given_raft = {today_in_toml(course)}`"
+        )
 
-    Raises:
-        UsageError: there is no such moment, or a list cannot be read. The message completes "because …".
-    """
-    assigned = rules_of(course).parts
-    ends = []
-    for part in filter(is_raft_part, PARTS):
-        # A part with a date of its own is planned, even if it has not been added to `parts` yet.
-        if part not in assigned and not course.own_dates(part).due:
-            continue
-        rules = rules_of(course, parts=[part])
-        if part not in rules.due:
-            raise UsageError(f"part {part} has no due date")
-        if not rules.late.percent_per_day or rules.late.most_percent < 100:
-            raise UsageError("late work never loses all its points under [late]")
-        late_days = (rules.slip_days or 0) + math.ceil(100 / rules.late.percent_per_day) - 1
-        deadline = max([rules.due[part].timestamp(), *extended_deadlines(course, rules, part)])
-        end = time_after(deadline, max(late_days, rules.late.grace_hours / 24), rules.timezone)
-        ends.append(datetime.datetime.fromtimestamp(end, rules.timezone or rules.due[part].tzinfo))
-    return ends
+
+def _raft_parts() -> list[str]:
+    return [part for part in PARTS if is_raft_part(part)]

@@ -23,16 +23,18 @@ from tester.instructor.release.folder_changes import FolderChanges, changes_in
 from tester.instructor.release.front_files import TUTORIAL
 from tester.instructor.release.given_raft import announce_raft
 from tester.instructor.release.handout_headers import announced_rules
-from tester.instructor.release.own_files import check_own_files, list_own_files, own_files, stop_unless_published
+from tester.instructor.release.own_files import check_own_files, list_own_files, own_files
 from tester.instructor.release.own_parts import own_secret_lines
 from tester.instructor.release.page_checks import MOST_QUOTED
+from tester.instructor.release.private_texts import parts_solved_in
+from tester.instructor.release.publication import PrivateFile, is_awaited, parts_named_in, stop_unless_published
 from tester.instructor.release.release_rules import Manifest, load_manifest
-from tester.instructor.release.schedule import calendar_lines
+from tester.instructor.release.schedule import calendar_lines, short_time
 from tester.instructor.release.solution_lines import leaks, secret_lines
 from tester.instructor.release.students_tree import course_warnings
 from tester.instructor.release.trial_runs import try_own_tests
 from tester.instructor.release.update_advice import update_command_for
-from tester.parts import PACKAGES
+from tester.parts import PACKAGES, PARTS
 
 
 def check_hand_out(console: Console, course: Course, release: Release, lab: Path, earlier: Marker | None) -> None:
@@ -46,14 +48,18 @@ def check_hand_out(console: Console, course: Course, release: Release, lab: Path
     """
     manifest = load_manifest(reference_root().resolve())
     changes = changes_in(lab, earlier.files if earlier else {}, release.marker.files)
-    errors_by_path = {path: [f"{lab / path} {error}"] for path, error in _suspects(manifest, release, changes)}
+    file_by_path = {
+        path: PrivateFile([f"{lab / path} {error}"], parts_solved_in(path) or parts_named_in(path) or PARTS)
+        for path, error in _suspects(manifest, release, changes)
+    }
     stop_unless_published(
         course,
-        errors_by_path,
+        file_by_path,
         f"{lab} may contain a solution or a withdrawn test; move the files below out of that folder and repeat the "
         "command, or release the lab into a new folder",
+        earlier,
     )
-    check_own_files(manifest, course, release.files, changes.edited | changes.added)
+    check_own_files(manifest, course, release.files, changes.edited | changes.added, earlier)
     try_own_tests(console, course, release.parts)
 
     warn(console, *check_course_tests(course), *course_warnings(course, release.files), *about_other_lab(course, lab))
@@ -68,11 +74,14 @@ def check_hand_out(console: Console, course: Course, release: Release, lab: Path
 
 
 def announce_dates(console: Console, course: Course, release: Release, lab: Path) -> None:
-    """Prints the course's calendar, when to update `lab` next, and what has become of its given Raft."""
+    """Prints the course's calendar, when to update `lab` next, and which solutions are still to come."""
     if course.path is not None:
         for line in calendar_lines(course, release.parts, update_command_for(course, lab)):
             say(console, line)
         announce_raft(console, course, release)
+        for path, date in course.publish_dates.items():
+            if is_awaited(course, path):
+                say(console, f"{path} comes with the first update after {short_time(date)}")
 
 
 def _suspects(manifest: Manifest, release: Release, changes: FolderChanges) -> Iterator[tuple[str, str]]:

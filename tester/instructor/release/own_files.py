@@ -11,12 +11,14 @@ from tester.base.text import some
 from tester.course.commands import say
 from tester.course.settings.course_file import Course
 from tester.course.update.changes import Release
+from tester.course.update.marker import Marker
 from tester.instructor.release.file_texts import FileTexts
 from tester.instructor.release.folder_changes import FolderChanges
 from tester.instructor.release.private_texts import Passage, Private, PrivateTexts
+from tester.instructor.release.publication import PrivateFile, parts_named_in, stop_unless_published
 from tester.instructor.release.release_rules import Manifest
 from tester.instructor.release.solution_lines import stop_if_wrong
-from tester.parts import LAB_PACKAGES
+from tester.parts import LAB_PACKAGES, PARTS
 
 
 def own_files(manifest: Manifest, release: Release) -> dict[str, bytes]:
@@ -27,15 +29,17 @@ def own_files(manifest: Manifest, release: Release) -> dict[str, bytes]:
     return {path: release.files[path] for path in paths if path.partition("/")[0] in places}
 
 
-def check_own_files(manifest: Manifest, course: Course, tree: Collection[str], files: Mapping[str, bytes]) -> None:
-    """Raises `UsageError` if one of `files` has private text, and is not listed under `publish`.
+def check_own_files(
+    manifest: Manifest, course: Course, tree: Collection[str], files: Mapping[str, bytes], earlier: Marker | None = None
+) -> None:
+    """Raises `UsageError` if one of `files` has private text, and `publish` does not let it go out today.
 
-    No file may have the secret. `tree` has all paths of the course's lab.
+    No file may have the secret. `tree` has all paths of the course's lab, and `earlier` is that lab's marker.
     """
     if not files:
         return
     private = PrivateTexts(manifest, course, tree)
-    errors_by_path = {}
+    file_by_path = {}
     for path, content in sorted(files.items()):
         passages = _passages(private, path, content)
         stop_if_wrong(
@@ -44,19 +48,18 @@ def check_own_files(manifest: Manifest, course: Course, tree: Collection[str], f
         )
         if passages:
             passages = _passages_as_written(private, course, path) or passages
-            errors_by_path[path] = [passage.message for passage in passages]
-    stop_unless_published(course, errors_by_path, "your files would reveal private text; remove the passages below")
+        if passages or path in course.instructor.published_files:
+            errors = [passage.message for passage in passages]
+            file_by_path[path] = PrivateFile(errors, _parts_given_away(path, passages))
+    reason = "your files would reveal private text; remove the passages below"
+    stop_unless_published(course, file_by_path, reason, earlier)
 
 
-def stop_unless_published(course: Course, errors_by_path: Mapping[str, list[str]], reason: str) -> None:
-    """Raises `UsageError` with the errors of the paths that `publish` does not list. `reason` ends with a remedy."""
-    published = course.instructor.published_files
-    paths = ", ".join(f'"{path}"' for path in sorted({*published, *errors_by_path}))
-    stop_if_wrong(
-        [error for path, errors in errors_by_path.items() if path not in published for error in errors],
-        f"nothing was handed out, because {reason}, or, if students should have them, write `publish = [{paths}]` "
-        f"under [instructor] in {course.path or 'a file for --course'}",
-    )
+def _parts_given_away(path: str, passages: Collection[Passage]) -> Collection[str]:
+    """Returns the parts that a file gives away, if it has `passages` of private text or is listed under `publish`."""
+    found_parts = {part for passage in passages for part in passage.parts}
+    # The search misses a PDF file and the instructor's own answers, but to list a file is to say that it has some.
+    return found_parts or parts_named_in(path) or PARTS
 
 
 def _passages(private: PrivateTexts, path: str, content: bytes) -> list[Passage]:

@@ -17,7 +17,7 @@ from typing import NamedTuple
 
 from tester.base.course_parts import files_of_tests
 from tester.base.course_table import INSTRUCTOR
-from tester.base.material import is_test_data
+from tester.base.material import LABS, is_test_data
 from tester.course.settings.course_file import Course
 from tester.engine.graded import secret_tests_in
 from tester.instructor.course_folder.course_secret import secret_text
@@ -26,11 +26,12 @@ from tester.instructor.release.course_pages import withheld_files
 from tester.instructor.release.file_texts import FileTexts
 from tester.instructor.release.own_parts import own_secret_lines
 from tester.instructor.release.page_checks import MOST_QUOTED
+from tester.instructor.release.publication import parts_named_in
 from tester.instructor.release.release_rules import Manifest
 from tester.instructor.release.secret_tests import secret_code, without_secret_tests
-from tester.instructor.release.solution_lines import SUBSTANTIAL, leaks, secret_lines
+from tester.instructor.release.solution_lines import SUBSTANTIAL, Search, leaks, secret_lines
 from tester.instructor.release.students_data import students_data
-from tester.parts import LAB_PARTS, part_of
+from tester.parts import LAB_PARTS, TABLE, part_of
 
 ANSWERS = "docs/teaching/answers"
 
@@ -52,8 +53,11 @@ class Private(Enum):
 
 
 class Passage(NamedTuple):
+    """Private text in a file. `parts` are the parts that it gives away, as far as these are known."""
+
     kind: Private
     message: str
+    parts: frozenset[str] = frozenset()
 
 
 class PrivateTexts:
@@ -64,54 +68,78 @@ class PrivateTexts:
         self._raftlabs_lines = secret_lines(manifest)
         self._courses_lines = own_secret_lines()
         self._page_by_phrase = _answer_phrases(manifest)
-        self._test_by_heading = {f"def {name}(": name for file in files_of_tests() for name in secret_tests_in(file)}
+        self._file_by_test = {name: file.name for file in files_of_tests() for name in secret_tests_in(file)}
+        self._test_by_heading = {f"def {name}(": name for name in self._file_by_test}
         self._file_by_test_line = _lines_of_secret_tests()
         self._texts_by_withheld = _withheld_texts(manifest, course, tree) if course.path else {}
 
     def passages_in(self, path: str, texts: Mapping[str, str]) -> list[Passage]:
         """Searches the file `path`, whose `texts` are those of `FileTexts`."""
-        messages_by_kind = {
-            Private.SECRET: self._quoted_secret(texts),
-            Private.ANSWER: self._quoted_answers(texts),
-            Private.SOLUTION: self._quoted_code(path, texts),
-            Private.SECRET_TEST: self._quoted_tests(texts),
-            Private.TEST_LINE: self._quoted_test_lines(texts),
-            Private.WITHHELD: self._copies(path, texts),
-        }
-        return [Passage(kind, message) for kind, messages in messages_by_kind.items() for message in messages]
+        return [
+            *(Passage(Private.SECRET, message) for message in self._quoted_secret(texts)),
+            *self._quoted_answers(texts),
+            *self._quoted_code(path, texts),
+            *self._quoted_tests(texts),
+            *self._quoted_test_lines(texts),
+            *(Passage(Private.WITHHELD, message) for message in self._copies(path, texts)),
+        ]
 
     def _quoted_secret(self, texts: Mapping[str, str]) -> list[str]:
         return [f"{name} contains your secret" for name, text in texts.items() if self._secret and self._secret in text]
 
-    def _quoted_answers(self, texts: Mapping[str, str]) -> Iterator[str]:
+    def _quoted_answers(self, texts: Mapping[str, str]) -> Iterator[Passage]:
         for name, text in texts.items():
-            if phrase := next((phrase for phrase in _phrases(text) if phrase in self._page_by_phrase), None):
-                yield f"{name} contains an answer (from raftlab's {self._page_by_phrase[phrase]}): … {phrase} …"
+            phrase_by_page: dict[str, str] = {}
+            for phrase in filter(self._page_by_phrase.__contains__, _phrases(text)):
+                phrase_by_page.setdefault(self._page_by_phrase[phrase], phrase)
+            for page, phrase in phrase_by_page.items():
+                message = f"{name} contains an answer (from raftlab's {page}): … {phrase} …"
+                yield Passage(Private.ANSWER, message, frozenset(parts_named_in(page) or TABLE))
 
-    def _quoted_code(self, path: str, texts: Mapping[str, str]) -> list[str]:
+    def _quoted_code(self, path: str, texts: Mapping[str, str]) -> Iterator[Passage]:
         contents = {name: text.encode() for name, text in texts.items()}
         # The code of a course's own part may share a few lines with raftlab's solutions by chance.
         if _is_code_of_own_part(path) and len(leaks(self._raftlabs_lines, contents)) <= MOST_QUOTED:
-            return leaks(self._courses_lines, contents)
-        solution_lines = self._raftlabs_lines | self._courses_lines
-        plain_contents = {name: _without_markup(text).encode() for name, text in texts.items()}
-        return leaks(solution_lines, contents) or leaks(solution_lines, plain_contents)
+            file_by_line = self._courses_lines
+        else:
+            file_by_line = self._raftlabs_lines | self._courses_lines
+            if not leaks(file_by_line, contents):
+                contents = {name: _without_markup(text).encode() for name, text in texts.items()}
+        if messages := leaks(file_by_line, contents):
+            lines = Search(file_by_line, whole_words=False).within(b"\n".join(contents.values()).decode())
+            parts = frozenset(part for line in lines for part in parts_solved_in(file_by_line[line]))
+            yield from (Passage(Private.SOLUTION, message, parts) for message in messages)
 
-    def _quoted_tests(self, texts: Mapping[str, str]) -> Iterator[str]:
+    def _quoted_tests(self, texts: Mapping[str, str]) -> Iterator[Passage]:
         for name, text in texts.items():
             for heading in _quoted(self._test_by_heading, text):
-                yield f"{name} contains the secret test {self._test_by_heading[heading]}"
+                test = self._test_by_heading[heading]
+                message = f"{name} contains the secret test {test}"
+                yield Passage(Private.SECRET_TEST, message, _parts_tested_in(self._file_by_test[test]))
 
-    def _quoted_test_lines(self, texts: Mapping[str, str]) -> Iterator[str]:
+    def _quoted_test_lines(self, texts: Mapping[str, str]) -> Iterator[Passage]:
         for name, text in texts.items():
             if line := next(_quoted(self._file_by_test_line, text), None):
-                yield f"{name} contains a line of a secret test (from {self._file_by_test_line[line]}): {line}"
+                file = self._file_by_test_line[line]
+                message = f"{name} contains a line of a secret test (from {file}): {line}"
+                yield Passage(Private.TEST_LINE, message, _parts_tested_in(file))
 
     def _copies(self, path: str, texts: Mapping[str, str]) -> Iterator[str]:
         content = _spaced(" ".join(texts.values()))
         for file, withheld_texts in self._texts_by_withheld.items():
             if all(text in content for text in withheld_texts):
                 yield f"{path} contains a copy of your private file {file}"
+
+
+def parts_solved_in(path: str) -> set[str]:
+    """Returns the parts in which students write the package that the module `path` lies in."""
+    folders = path.split("/")[:-1]
+    about_package = {name for name, part in TABLE.items() if part.packages[-1] in folders}
+    return about_package or {name for name, part in TABLE.items() if {*part.packages} & {*folders}}
+
+
+def _parts_tested_in(file_name: str) -> frozenset[str]:
+    return frozenset({part_of(f"{LABS}/{file_name}")} - {""})
 
 
 def _lines_of_secret_tests() -> dict[str, str]:
