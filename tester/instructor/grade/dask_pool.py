@@ -2,10 +2,10 @@
 
     Task --> DaskPool --scheduler--> do_task in a Dask worker --> Worker (a process) --Result--> DaskPool
 
-Submissions never run in Dask's own processes. If a Dask worker dies, Dask gives its jobs to another worker. If a job's
+Submissions never run in Dask's own processes. If a Dask worker dies, its jobs go to another worker. If a job's
 workers keep dying, the job is reported as `Lost`, and the grading later repeats it with no other job running. If the
-scheduler is lost, the grading stops, and the unfinished jobs have no results. It also stops if a worker's copy of the
-tests' data differed before a job, and that job's result is discarded.
+scheduler is lost, or no worker can run raftlab, the grading stops, and the unfinished jobs have no results. It also
+stops if a worker's copy of the tests' data differed before a job, and that job's result is discarded.
 """
 
 from __future__ import annotations
@@ -18,7 +18,6 @@ import os
 import platform
 import tempfile
 import threading
-import time
 from collections.abc import Coroutine, Iterable, Iterator
 from concurrent.futures import FIRST_COMPLETED, Future, wait
 from pathlib import Path
@@ -36,6 +35,7 @@ from tester.engine import code_fingerprint, sandboxed
 from tester.engine.pool import Limits, Lost
 from tester.engine.result import Result
 from tester.engine.run_inputs import InputWatch, hashes_of_data
+from tester.instructor.grade.dask_workers import DaskWorkers
 
 _PATIENCE_S = 30.0
 _LOGGERS = ("distributed", "distributed.client", "tornado.application", "asyncio")
@@ -45,6 +45,8 @@ If the scheduler is lost, they would print tracebacks before the pool can detect
 """
 _JOBS_PER_THREAD = 2
 """The number of jobs that are queued on the cluster per thread, so that no thread has to wait for its next job."""
+_MOST_ATTEMPTS = 3
+"""A job is given up after all the workers that could have run it have gone this many times."""
 
 _thread_local = threading.local()
 
@@ -94,13 +96,23 @@ def do_task(task: Task, *, limits: Limits, suite: str, python: str, allow_unsand
         _thread_local.worker, _thread_local.inputs = None, InputWatch()
         _check_suite(suite)
         _thread_local.data = hashes_of_data()
-        folder = Path(tempfile.mkdtemp(prefix="raftlab-grade-"))
+        folder = Path(tempfile.mkdtemp(prefix="raftlab-grade-", dir=_scratch_folder()))
         worker = _thread_local.worker = Worker(folder, limits=limits)
         _thread_local.made_for = limits, suite
     result = worker.do(task)
     _thread_local.inputs.check()
     before, changed = _thread_local.data, _thread_local.inputs.changed_data
     return _Answer(result, platform.node(), before, hashes_of_data() if changed else before, changed)
+
+
+def _scratch_folder() -> str | None:
+    """Returns this Dask worker's own folder. If the worker is killed, the next one on its machine deletes it."""
+    import distributed
+
+    try:
+        return str(distributed.get_worker().local_directory)
+    except ValueError:  # this process is no Dask worker
+        return None
 
 
 def _differing(one: Iterable[tuple[str, str]], other: Iterable[tuple[str, str]]) -> set[str]:
@@ -144,9 +156,9 @@ class DaskPool:
         inputs: as for `LocalPool`. It is also told of each data file that changes on a worker's machine.
 
     Raises:
-        UsageError: `distributed` is not installed, there is no scheduler at `address`, or the scheduler has no workers.
-            `size` and `run` also raise this error if the scheduler exits or stops answering, and `run` raises it if
-            a worker has other tests or other data.
+        UsageError: `distributed` is not installed, there is no scheduler at `address`, or the cluster cannot run
+            raftlab. `size` and `run` also raise this error if the scheduler exits or stops answering, and `run` raises
+            it if no worker is left, or if a worker has other tests or other data.
     """
 
     def __init__(
@@ -182,20 +194,24 @@ class DaskPool:
                 raise UsageError(f"there is no Dask scheduler at {address}: {str(error) or 'no answer'}") from None
             stack.callback(self._disconnect)
             self._stream, self._loop = self._client.scheduler_comm, self._client.loop.asyncio_loop
+            self._workers = DaskWorkers(self._client, address, needed=(do_task, Task, Job, Limits))
             self._watchdog = self._start(self._watch())
             stack.callback(self._watchdog.cancel)
-            deadline = time.monotonic() + _PATIENCE_S
-            while not self._threads():
-                if time.monotonic() > deadline:
-                    raise UsageError(
-                        f"the Dask scheduler at {address} has no workers; start one with `dask worker {address}`"
-                    )
-                time.sleep(0.1)
+            self._wait_until_usable()
             self._stack = stack.pop_all()
+
+    def _wait_until_usable(self) -> None:
+        self._threads()  # this begins to probe the workers
+        for step in (self._workers.check_scheduler, self._workers.wait_for_any):
+            error = self._wait_for_first(self._start(step())).exception()
+            if isinstance(error, UsageError):
+                raise error
+            if error:
+                raise UsageError(f"the Dask cluster does not work ({error!r}); repeat the command without --scheduler")
 
     @property
     def size(self) -> int:
-        """The cluster's current number of threads, which may change."""
+        """The current number of threads that can run raftlab, which may change."""
         return max(1, self._threads())
 
     def run(self, tasks: Iterable[Task]) -> Iterator[tuple[Job, Result | Lost]]:
@@ -252,20 +268,33 @@ class DaskPool:
         )
 
     async def _do(self, task: Task) -> Any:
-        key = f"raftlab-{os.getpid()}-{next(self._numbers)}-{task.job.test}"
-        future = self._client.submit(
+        """Runs `task` on one of the fit workers. Dask would wait for ever if all of them left, so that is watched."""
+        for _ in range(_MOST_ATTEMPTS):
+            workers = await self._workers.wait_for_any()
+            future = self._submit(task, workers)
+            answer = asyncio.ensure_future(future)
+            departure = asyncio.create_task(self._workers.wait_until_gone(workers))
+            try:
+                await asyncio.wait((answer, departure), return_when=asyncio.FIRST_COMPLETED)
+                if answer.done():
+                    return answer.result()
+            finally:
+                answer.cancel()
+                departure.cancel()
+                future.release()
+        raise RuntimeError(f"all its workers have left {_MOST_ATTEMPTS} times")
+
+    def _submit(self, task: Task, workers: list[str]) -> Any:
+        return self._client.submit(
             do_task,
             task,
             limits=self._limits,
             suite=self._suite,
             python=this_python(),
             allow_unsandboxed=self._allow_unsandboxed,
-            key=key,
+            key=f"raftlab-{os.getpid()}-{next(self._numbers)}-{task.job.test}",
+            workers=workers,
         )
-        try:
-            return await future
-        finally:
-            future.release()
 
     def _threads(self) -> int:
         answer = self._wait_for_first(self._start(self._ask_for_threads()))
@@ -274,16 +303,20 @@ class DaskPool:
         return int(answer.result())
 
     async def _ask_for_threads(self) -> int:
-        return sum((await asyncio.wait_for(self._client.nthreads(), _PATIENCE_S)).values())
+        self._workers.note(await asyncio.wait_for(self._client.nthreads(), _PATIENCE_S))
+        return self._workers.threads
 
     async def _watch(self) -> None:
         """Polls the scheduler, and raises an error when it stops answering.
 
         Polling is needed because a machine that loses power does not close its connections.
         """
-        while True:
-            await asyncio.sleep(1)
-            await self._ask_for_threads()
+        try:
+            while True:
+                await asyncio.sleep(1)
+                await self._ask_for_threads()
+        finally:
+            self._workers.note({})  # this ends the probes
 
     def _start(self, work: Coroutine[Any, Any, Any]) -> Future[Any]:
         return asyncio.run_coroutine_threadsafe(work, self._loop)

@@ -23,10 +23,14 @@ class DaskCluster:
         self.scheduler = self._processes[0]
         self.address = self._said(0, rb"Scheduler at: +(tcp://[0-9.:]+)")
 
-    def start_worker(self) -> None:
+    def start_worker(self, *options: str) -> None:
         arguments = ("--nthreads", "1", "--no-nanny", "--no-dashboard", "--local-directory", str(self._folder))
-        self._start("worker", self.address, *arguments)
+        self._start("worker", self.address, *arguments, *options)
         self.workers.append(self._processes[-1])
+
+    def wait_for_workers(self) -> None:
+        for worker in self.workers:
+            self._said(self._processes.index(worker), rb"Registered to: +(tcp://[0-9.:]+)")
 
     def _start(self, *arguments: str) -> None:
         log = (self._folder / f"{len(self._processes)}.log").open("wb")

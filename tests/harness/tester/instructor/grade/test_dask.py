@@ -3,12 +3,10 @@
 from __future__ import annotations
 
 import contextlib
-import itertools
 import signal
 import threading
 from collections.abc import Iterator
 from pathlib import Path
-from types import SimpleNamespace
 
 import pytest
 
@@ -26,10 +24,11 @@ from tests.harness.solutions import NOT_OF_THE_LAB
 from tests.harness.tester.course import short_parts
 from tests.harness.tester.course.a_class import make_class
 from tests.harness.tester.instructor.grade.dask_cluster import DaskCluster
+from tests.harness.waiting import eventually
 
 pytest.importorskip("distributed", reason="Dask is not installed: pip install 'raftlab[grade]'")
 
-from tester.instructor.grade import dask_pool
+from tester.instructor.grade import dask_pool, dask_workers
 from tester.instructor.grade.dask_pool import DaskPool
 
 pytestmark = pytest.mark.slow
@@ -127,11 +126,43 @@ def test_a_worker_with_another_judge_is_refused(cluster, submissions, tmp_path, 
     pool.close()
 
 
+def test_a_worker_without_raftlab_gets_no_job_and_is_named_once_it_is_the_only_one(
+    cluster, submissions, tmp_path, monkeypatch
+):
+    (tmp_path / "without_raftlab.py").write_text("import sys; sys.modules.update(tester=None)")
+    cluster.start_worker("--preload", str(tmp_path / "without_raftlab.py"))
+    cluster.start_worker()
+    cluster.wait_for_workers()
+    unfit, fit = cluster.workers
+    patience_s = dask_workers._PATIENCE_S
+    ended: list[Outcome] = []
+
+    def kill_the_fit_worker(outcome: Outcome) -> None:
+        if not ended:
+            assert [*tmp_path.glob("cluster/*/worker-*/raftlab-grade-*")], "Dask deletes a dead worker's own folder"
+        ended.append(outcome)
+        monkeypatch.setattr(dask_workers, "_PATIENCE_S", 0)
+        fit.kill()
+
+    with contextlib.closing(DaskPool(cluster.address, allow_unsandboxed=True)) as pool:
+        with pytest.raises(UsageError, match=r"no Dask worker can run raftlab: .* has Python 3.*ModuleNotFoundError"):
+            graded(tmp_path / "out", submissions, pool, kill_the_fit_worker)
+        assert unfit.poll() is None, "a job would have ended it"
+
+        unfit.kill()
+        eventually(lambda: pool.size and not pool._workers._probe_by_worker)
+        with pytest.raises(UsageError, match="has lost all its workers"):
+            graded(tmp_path / "out", submissions, pool)
+
+        monkeypatch.setattr(dask_workers, "_PATIENCE_S", patience_s)
+        cluster.start_worker()
+        graded(tmp_path / "out", submissions, pool, ended.append)
+    assert len({each.job for each in ended}) == len(ended) == len(submissions) * len(short_parts.TWO)
+
+
 def test_no_scheduler_and_no_workers_are_told(cluster, monkeypatch):
     earlier_threads = {*threading.enumerate()} - {threading.current_thread()}
-    # The first connection must succeed, so it keeps its timeout, and only the wait for workers is shortened.
-    clock = SimpleNamespace(monotonic=itertools.count(0, 10).__next__, sleep=lambda seconds: None)
-    monkeypatch.setattr(dask_pool, "time", clock)
+    monkeypatch.setattr(dask_workers, "_PATIENCE_S", 0)
     with pytest.raises(UsageError, match="has no workers"):
         DaskPool(cluster.address)
     monkeypatch.setattr(dask_pool, "_PATIENCE_S", 1)

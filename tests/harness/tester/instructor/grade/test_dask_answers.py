@@ -45,6 +45,7 @@ def results_of(monkeypatch):
     monkeypatch.setattr(grading_options, "suite_digest", lambda **_: "suite")
     monkeypatch.setattr(dask_pool, "hashes_of_data", lambda: OURS)
     monkeypatch.setattr(DaskPool, "_watch", lambda _: None)
+    monkeypatch.setattr(DaskPool, "_wait_until_usable", lambda _: None)
     monkeypatch.setattr(DaskPool, "_threads", lambda _: 1)
     monkeypatch.setattr(DaskPool, "_start", lambda _, value: finished(value))
     monkeypatch.setattr(DaskPool, "_wait_for_first", lambda _, *futures: futures[0])
