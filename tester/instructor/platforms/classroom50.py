@@ -16,7 +16,9 @@ from collections.abc import Collection, Iterable
 from itertools import takewhile
 from pathlib import Path
 
+from labrpc.analysis.replay.recorded_inbox import this_python
 from labrpc.errors import UsageError
+from raftlab.find_python import OLDEST
 from tester.course.submission.submission_names import alike
 from tester.instructor.platforms import github
 from tester.instructor.platforms.owner import Owner
@@ -97,6 +99,8 @@ def owners_in(names: Iterable[str], folder: str) -> dict[str, Owner]:
 _AUTOGRADER = '''\
 """Grades a submission as `tester check` does. Classroom 50 runs this in the student's repository."""
 
+import glob
+import os
 import shutil
 import subprocess
 import sys
@@ -107,13 +111,39 @@ MINUTES = {minutes}
 VERSION = "{python}"
 
 
+def stop(reason):
+    print("::error::" + reason, flush=True)  # GitHub shows such a line on the page of the run
+    sys.exit(2)
+
+
+def find_python():
+    """Returns the course's Python. A hosted runner has it in its tool cache, whatever the assignment's setting is."""
+    if sys.version.startswith(VERSION + "."):
+        return sys.executable
+    tool_cache = glob.escape(os.environ.get("RUNNER_TOOL_CACHE", "/opt/hostedtoolcache"))
+    cached = glob.glob(f"{{tool_cache}}/Python/{{VERSION}}.*/*/bin/python{{VERSION}}")
+    for python in filter(None, [shutil.which("python" + VERSION), *sorted(cached)]):
+        try:
+            subprocess.run([python, "-I", "-c", "import ensurepip"], capture_output=True, check=True)
+        except (OSError, subprocess.CalledProcessError):
+            continue
+        return python
+    if sys.version_info >= {oldest}:
+        return sys.executable  # `tester check` says that this is not the course's version
+    stop(
+        f"this runner has no Python {{VERSION}}, so the instructor must type {{VERSION}} as the assignment's Python "
+        "under Advanced settings in Classroom 50"
+    )
+
+
 def install(folder):
     """Installs the lab in a new environment; returns its Python."""
     python = folder + "/bin/python"
-    # If the runner lacks the course's version of Python, `tester check` says so.
-    courses_python = shutil.which("python" + VERSION) if VERSION else None
-    subprocess.run([courses_python or sys.executable, "-I", "-m", "venv", folder], check=True)
-    subprocess.run([python, "-I", "-m", "pip", "install", "-q", "-c", "constraints.txt", "-e", "."], check=True)
+    try:
+        subprocess.run([find_python(), "-I", "-m", "venv", folder], check=True)
+        subprocess.run([python, "-I", "-m", "pip", "install", "-q", "-c", "constraints.txt", "-e", "."], check=True)
+    except subprocess.CalledProcessError:
+        stop("the lab cannot be installed (see the error above); commit all its files, including .harness/")
     return python
 
 
@@ -140,5 +170,6 @@ def write_autograder(out: Path, check: github.PushCheck, *, minutes: int, force:
     Raises:
         UsageError: a different autograder.py exists and `force` is False.
     """
-    text = _AUTOGRADER.format(options=json.dumps(check.options), minutes=minutes, python=check.python)
+    python = check.python or this_python()
+    text = _AUTOGRADER.format(options=json.dumps(check.options), minutes=minutes, python=python, oldest=OLDEST)
     return github.write_new(out / "autograder.py", text, force)

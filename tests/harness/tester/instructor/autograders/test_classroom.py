@@ -21,6 +21,8 @@ from tester.course.check.github_report import GitHubReport
 from tester.course.grading.progress import GradingProgress
 from tester.course.grading.scores import score_submission
 from tester.course.update.changes import WORKFLOW
+from tester.instructor.platforms.classroom50 import write_autograder
+from tester.instructor.platforms.github import PushCheck
 from tests.harness.solutions import plant_mutant
 from tests.harness.students_labs import students_lab
 from tests.harness.tester.course.made_up import FAILED, PASSED, a_rule, outcomes, submission
@@ -95,6 +97,31 @@ def test_classroom50_gets_a_result_from_the_autograder(classroom50, monkeypatch)
 
     result = json.loads((tree / "result.json").read_text())
     assert (result["score"], result["max-score"]) == (0, 60)
+
+
+@pytest.mark.slow
+def test_classroom50s_autograder_finds_the_courses_python_or_names_the_setting(tmp_path, monkeypatch, capsys):
+    script = write_autograder(tmp_path, PushCheck([], "", "3.99"), minutes=1, force=False)
+    find_python = runpy.run_path(str(script))["find_python"]
+    monkeypatch.setenv("RUNNER_TOOL_CACHE", str(tmp_path))
+    assert find_python() == sys.executable, "another version that can run the lab still gives feedback"
+
+    with monkeypatch.context() as runner:
+        runner.setattr(sys, "version_info", (3, 14, 2))
+        with pytest.raises(SystemExit, match="2"):
+            find_python()
+    [sentence] = capsys.readouterr().out.splitlines()
+    assert "type 3.99 as the assignment's Python" in sentence
+
+    broken, cached = (tmp_path / f"Python/3.99.1/{machine}/bin/python3.99" for machine in ("arm64", "x64"))
+    for python in (broken, cached):
+        python.parent.mkdir(parents=True)
+    broken.touch()
+    cached.symlink_to(sys.executable)
+    assert find_python() == str(cached)
+
+    monkeypatch.setattr(sys, "version", "3.99.1 (main)")
+    assert find_python() == sys.executable, "the assignment has the setting"
 
 
 @pytest.mark.parametrize(
