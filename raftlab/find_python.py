@@ -10,6 +10,7 @@ import glob
 import json
 import os
 import re
+import shutil
 import subprocess
 import sys
 from collections.abc import Iterator
@@ -17,6 +18,8 @@ from dataclasses import dataclass
 from pathlib import Path
 
 OLDEST = (3, 15)
+
+_DOWNLOADS = "https://www.python.org/downloads/"
 
 _NAME = re.compile(r"python(?:3(?:\.(\d+))?)?(?:\.exe)?", re.IGNORECASE)
 
@@ -113,13 +116,25 @@ def find_python(*, only_this: bool = False) -> Python:
         )
     needed = f"the lab needs Python {OLDEST[0]}.{OLDEST[1]} or newer"
     found = f"{sys.executable} is {sys.version_info[0]}.{sys.version_info[1]}"
-    other = {"darwin": " or with `brew install python`", "linux": " or with your package manager"}.get(sys.platform, "")
     if only_this:
         again = "run this again with it"
     else:
         found += ", and no newer one was found"
         again = "run this again"
-    raise SetUpError(f"{needed}, but {found}\ninstall one from https://www.python.org/downloads/{other}, then {again}")
+    raise SetUpError(f"{needed}, but {found}\n{how_to_install(f'{OLDEST[0]}.{OLDEST[1]}')}, then {again}")
+
+
+def how_to_install(version: str) -> str:
+    """Says how to install Python `version`, such as "3.15", in a place where this module finds it."""
+    if shutil.which("uv"):
+        return f"install Python {version} with `uv python install {version}`"
+    if sys.platform == "darwin":
+        return f"install Python {version} from {_DOWNLOADS} or with `brew install python@{version}`"
+    if sys.platform == "win32":
+        return f"install Python {version} from {_DOWNLOADS}"
+    # A distribution has few versions, python.org has only source code for Linux, and Debian's pip installs nothing.
+    get_pipx = "" if shutil.which("pipx") else " (on Debian and Ubuntu, first run `sudo apt install pipx`)"
+    return f"install Python {version} with `pipx run uv python install {version}`{get_pipx}"
 
 
 def find_version(version: str) -> Python | None:

@@ -4,13 +4,15 @@ from __future__ import annotations
 
 import json
 import os
+import re
 import sys
 from pathlib import Path
+from types import SimpleNamespace
 
 import pytest
 
 from raftlab import find_python as finder
-from raftlab.find_python import SetUpError, examine, find_python, find_version
+from raftlab.find_python import SetUpError, examine, find_python, find_version, how_to_install
 
 
 @pytest.fixture(autouse=True)
@@ -74,7 +76,25 @@ def test_two_lines_say_what_to_install(tmp_path, only_this):
         find_python(only_this=only_this)
     needed, remedy = str(refused.value).splitlines()
     assert "3.50 or newer" in needed
-    assert "https://www.python.org/downloads/" in remedy
+    assert "install Python 3.50" in remedy
+
+
+@pytest.mark.parametrize(
+    ("platform", "programs", "commands"),
+    [
+        ("linux", [], ["pipx run uv python install 3.50", "sudo apt install pipx"]),
+        ("linux", ["pipx"], ["pipx run uv python install 3.50"]),
+        ("linux", ["uv"], ["uv python install 3.50"]),
+        ("darwin", [], ["brew install python@3.50"]),
+        ("win32", [], []),
+    ],
+)
+def test_the_advice_suits_the_system_and_its_programs(monkeypatch, platform, programs, commands):
+    monkeypatch.setattr(finder, "sys", SimpleNamespace(platform=platform))
+    monkeypatch.setattr(finder, "shutil", SimpleNamespace(which=programs.__contains__))
+    advice = how_to_install("3.50")
+    assert re.findall("`(.*?)`", advice) == commands
+    assert ("python.org" in advice) == (platform != "linux")
 
 
 def test_a_python_without_venv_gets_the_name_of_its_package(tmp_path):

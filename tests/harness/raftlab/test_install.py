@@ -109,7 +109,7 @@ def test_with_only_python_3_9_two_lines_say_what_to_install(kind, old, tmp_path)
     printed = run(folder, old / "python3", *arguments, expected=2, PATH=str(old), HOME=str(tmp_path))
     needed, remedy = printed.splitlines()
     assert "3.15 or newer" in needed
-    assert "python.org" in remedy
+    assert "install Python 3.15" in remedy
     assert not (lab / ".venv").exists()
 
 
