@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import datetime
 import io
+import re
 from pathlib import Path
 from types import SimpleNamespace
 
@@ -17,7 +18,7 @@ from tester.course.grading.grades_database import Store
 from tester.course.settings.course_file import load_course
 from tester.course.update.changes import Release
 from tester.course.update.marker import Marker
-from tester.instructor.release import given_raft
+from tester.instructor.release import given_raft, publication
 from tester.instructor.release.given_raft import announce_raft, with_raft_if_due
 from tester.instructor.roster.semester_records import SemesterRecords
 from tests.harness.tester.course.handed_in import make_folder
@@ -49,7 +50,8 @@ def folder(tmp_path, monkeypatch):
 def set_time(monkeypatch):
     def set_to(day_in_october: str, seconds: int = 0) -> None:
         now = datetime.datetime.fromisoformat(f"2030-10-{day_in_october}Z").timestamp() + seconds
-        monkeypatch.setattr(given_raft, "time", SimpleNamespace(time=lambda: now))
+        for module in (given_raft, publication):
+            monkeypatch.setattr(module, "time", SimpleNamespace(time=lambda: now))
 
     return set_to
 
@@ -114,6 +116,18 @@ def test_a_date_is_asked_for_if_the_time_is_unknown_or_never_comes(set_time, fil
     with pytest.raises(UsageError, match=f"{expected}.*given_raft = 20"):
         announced()
     COURSE.write_text(COURSE.read_text().replace("true", "2030-10-31"))
+    assert GIVEN in announced()
+
+
+def test_last_semesters_date_stops_the_release_until_the_advice_is_followed(set_time):
+    COURSE.write_text(RULES.replace("true", "2030-03-01"))
+    set_time("11 12:00")
+    assert GIVEN in announced(), "no work can earn points any more"
+    set_time("01 12:00")
+    with pytest.raises(UsageError, match="before this semester") as refusal:
+        announced()
+    [advice] = re.findall(r"`(given_raft = .*?)`", str(refusal.value))
+    COURSE.write_text(RULES.replace("given_raft = true", advice))
     assert GIVEN in announced()
 
 

@@ -118,6 +118,11 @@ def check_only_public(*patterns: str) -> None:
         assert [file for file, text in text_by_file.items() if b"HUSH" in text] == []
 
 
+def advice_in(printed: str) -> str:
+    [advice] = re.findall(r"`(publish = .*?)`", printed)
+    return advice
+
+
 def listed_in(printed: str) -> set[str]:
     return set(re.findall(r"^  (.*?) \(no", printed, re.MULTILINE))
 
@@ -196,8 +201,8 @@ def test_answers_and_solutions_are_recognised_in_any_wrapping(tmp_path):
     with pytest.raises(UsageError) as refusal:
         check_own_files(load_manifest(ROOT), load_course(None), (), files | questions)
 
-    [advice] = re.findall(r"`(publish = .*?)`", str(refusal.value))
-    assert tomllib.loads(advice)["publish"] == sorted(files)
+    advice = advice_in(str(refusal.value))
+    assert [*tomllib.loads(advice)["publish"]] == sorted(files)
     rules.write_text(f"[instructor]\n{advice}")
     check_own_files(load_manifest(ROOT), load_course(rules), (), files | questions)
 
@@ -205,7 +210,8 @@ def test_answers_and_solutions_are_recognised_in_any_wrapping(tmp_path):
 @pytest.mark.weekly
 def test_an_instructor_can_publish_answers_and_solutions(course):
     files = {"docs/handouts/7a-answers.md": ANSWERS + b"\n````\n" + RAFT + b"````\n", "echo/consensus.py": RAFT}
-    make_folder(Path(), files | {"course.toml": f"{RULES}instructor.publish = {[*files]}".encode()})
+    make_folder(Path(), files)
+    Path("course.toml").write_text(RULES.replace("2030", "2020") + f"instructor.publish = {[*files]}")
 
     for line in ("release", "handouts --no-pdf", "update lab --course course.toml"):
         assert "7a-answers.md (listed under `publish`)" in succeed(line)
@@ -250,8 +256,8 @@ def test_a_lab_with_something_private_is_updated_only_on_purpose(course, what):
 
     code, printed = run_tester("update", "lab", "--course", "course.toml")
 
-    assert (code, f'publish = ["{path}"]' in printed, files_in("lab")) == (2, True, before), printed
-    Path("course.toml").write_text(f'{RULES}instructor.publish = ["{path}"]')
+    assert (code, f'publish = {{"{path}" = ' in printed, files_in("lab")) == (2, True, before), printed
+    Path("course.toml").write_text(f"{RULES}instructor.{advice_in(printed)}")
     succeed("update lab --course course.toml")
 
 
@@ -310,6 +316,10 @@ def test_an_archive_with_a_secret_test_is_handed_out_only_on_purpose(course):
     assert (code, "contains the secret test test_more" in printed) == (2, True)
 
     Path("course.toml").write_text(f"{RULES}instructor.publish = ['docs/tests.zip']")
+    code, printed = run_tester("release")
+    assert (code, "part 7A can earn points" in printed) == (2, True)
+
+    Path("course.toml").write_text(f"{RULES}instructor.{advice_in(printed)}")
     assert remarks_in(succeed("release"))["docs/tests.zip"] == "listed under `publish`"
 
 
