@@ -15,12 +15,14 @@ from tester.base.shell_words import relative
 from tester.base.stored_files import bytes_of
 from tester.base.text import some
 from tester.course.commands import on_os_error
-from tester.course.submission.folders_and_archives import MOST_ARCHIVE, FileType, Refused, ZipSource
+from tester.course.submission.folders_and_archives import FileType, Refused, ZipSource
 from tester.course.submission.limited_process import Overrun, apart
 from tester.course.update.marker import Marker, digest_of, read_marker
 from tester.course.update.student_tree import check_is_lab, last_marker
 
+_MOST_LAB_MIB = 256
 _MOST_ZIP_CPU_S = 10
+_MOST_ZIP_MEMORY = 1 << 30
 
 
 @dataclass(frozen=True)
@@ -67,12 +69,12 @@ def _read_folder(folder: Path) -> tuple[Marker, dict[str, bytes]]:
     marker = last_marker(folder) or Marker((), {})
     with on_os_error(f"{folder} cannot be read"):
         paths = [path for path in marker.files if (folder / path).is_file()]
-        return marker, {path: bytes_of(folder / path, most_mib=MOST_ARCHIVE >> 20) for path in paths}
+        return marker, {path: bytes_of(folder / path, most_mib=_MOST_LAB_MIB) for path in paths}
 
 
 def _read_zip(file: Path) -> tuple[Marker, dict[str, bytes]]:
     try:
-        contents = apart(lambda: _released_members(ZipSource(file)), cpu_s=_MOST_ZIP_CPU_S, memory=4 * MOST_ARCHIVE)
+        contents = apart(lambda: _released_members(ZipSource(file)), cpu_s=_MOST_ZIP_CPU_S, memory=_MOST_ZIP_MEMORY)
         return _marker_in_zip(contents.pop(MARKER)), contents
     except Overrun:
         reason = "unpacking it takes too much time or memory"
@@ -87,9 +89,9 @@ def _released_members(archive: ZipSource) -> dict[str, bytes]:
     root = _root_of_lab(names)
     text = archive.read([root + MARKER], MOST_MARKER_MIB << 20)[root + MARKER]
     released_names = names & {root + path for path in _marker_in_zip(text).files}
-    if archive.unpacked_size(released_names) > MOST_ARCHIVE:
-        raise Refused(f"its lab unpacks to more than {MOST_ARCHIVE >> 20} MiB")
-    content_by_name = archive.read(released_names, MOST_ARCHIVE)
+    if archive.unpacked_size(released_names) > _MOST_LAB_MIB << 20:
+        raise Refused(f"its lab unpacks to more than {_MOST_LAB_MIB} MiB")
+    content_by_name = archive.read(released_names, _MOST_LAB_MIB << 20)
     return {name.removeprefix(root): content for name, content in content_by_name.items()} | {MARKER: text}
 
 

@@ -49,6 +49,7 @@ COMMITS = {
     "0.8.0": "60d783c1c9c2e0fe73876821fe91276e24506ab5",
     "0.9.0": "6817f8d5146b232cbca6210288388ccf22db964f",
     "0.10.0": "49003ed101bc1246911073aeb13e3df58bb74460",
+    "0.11.0": "f7766340a78d8ea350588b54b1018c2be9d9f6d9",
 }
 """The commits whose code makes labs for the tests of updates, the earliest first."""
 

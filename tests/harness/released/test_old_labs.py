@@ -2,12 +2,14 @@
 
 from __future__ import annotations
 
+import datetime
 import json
 import re
 import shutil
 import subprocess
 import sys
 from pathlib import Path
+from types import SimpleNamespace
 
 import pytest
 
@@ -15,6 +17,7 @@ from raftlab.labs import MARKER
 from tester.course.update.marker import marker_in
 from tester.course.update.released_copies import COPIES
 from tester.course.update.student_tree import last_marker
+from tester.instructor.release import publication
 from tests.harness.conftest import ROOT
 from tests.harness.docs.documents import run
 from tests.harness.marks import weekly
@@ -82,6 +85,8 @@ def test_students_still_get_all_pages_of_a_course(tmp_path, monkeypatch, release
     monkeypatch.chdir(unpack(release, tmp_path) / course)
     pages = {file: file.read_bytes() for file in Path("docs/handouts").iterdir()}
     assert pages
+    # One of these courses publishes answers, which go out only after its deadline in 2030.
+    monkeypatch.setattr(publication, "time", SimpleNamespace(time=datetime.datetime(2031, 1, 1).timestamp))
 
     exit_code, printed = run_tester("release", "new-lab", "--course", "course.toml")
 
@@ -148,9 +153,32 @@ def test_a_courses_lab_is_converted_and_keeps_the_students_work(tmp_path, monkey
         succeed(site, f"git add -A && {GIT} commit -qm update", course / "lab")
         succeed(site, f"git add -A && {GIT} commit -qm work && {GIT} pull -q --no-rebase --no-edit", ann)
     else:
-        succeed(site, "tester update ../ann", course / "lab")
+        before = files_in(course)
+        for folder, command in ((course / "lab", "python -m tester update ../ann"), (ann, "tester update ../lab")):
+            run(course / "old", command, folder=folder)
+        assert files_in(course) == before, "her old harness cannot update, but does no harm in either direction"
+        succeed(site, "python -m tester update ../ann", course / "lab")
     assert files_in(ann).items() >= work.items()
     assert files_in(ann).keys() - {COPIES} == {*marker_in(course / "lab").files, *work, MARKER}
     assert marker_in(ann).parts == parts
     checked = succeed(site, "tester check --parts 2A -n 1", ann)
     assert ("60 of 60" in checked, "differ" in checked, "made for" in checked) == (True, False, False), checked
+
+
+@pytest.mark.slow
+def test_a_lab_of_0_11_is_updated_as_its_manual_says_and_never_goes_back(tmp_path, monkeypatch):
+    source = check_out("0.11.0", tmp_path / "source")
+    course = make_folder(tmp_path / "course", {"course.toml": b'parts = ["2A"]'})
+    succeed(source, "tester release && cp -r lab ann && python -m zipfile -c old.zip lab", course)
+    work = {"raft/raft.py": b"mine = True", "notes.md": b"mine"}
+    ann = make_folder(course / "ann", work)
+    monkeypatch.chdir(course)
+    Path("course.toml").write_text('parts = ["2A"]\nname = "corrected"')
+    assert run_tester("update", "lab", "--course", "course.toml")[0] == 0
+
+    succeed(install_harness(course / "lab", tmp_path / "site"), "tester update ../ann", course / "lab")
+
+    assert files_in(ann) == files_in("lab") | work
+    monkeypatch.chdir(ann)
+    assert run_tester("update", "../old.zip")[0] == 2
+    assert files_in(ann) == files_in("../lab") | work

@@ -9,6 +9,7 @@ import subprocess
 from collections.abc import Mapping
 from dataclasses import replace
 from pathlib import Path
+from types import SimpleNamespace
 
 import pytest
 from typer.testing import CliRunner
@@ -17,7 +18,7 @@ from labrpc.errors import UsageError
 from raftlab.labs import MARKER
 from tester.cli import app
 from tester.course.update.changes import Release
-from tester.course.update.marker import marker_in
+from tester.course.update.marker import marker_in, read_marker
 from tester.course.update.released_copies import COPIES
 from tests.harness.verdicts import golden_error
 
@@ -109,7 +110,7 @@ def update(tree: Path, *options: str) -> str:
 def test_a_tree_in_which_nothing_is_written_becomes_the_release(tree, newest):
     told = update(tree)
     after = contents(tree)
-    assert after.pop(MARKER) == newest.marker.text().decode()
+    assert read_marker(after.pop(MARKER)).digest == newest.marker.digest
     assert after == NEXT
     assert told.splitlines() == [
         "new      docs/handouts/2e.md",
@@ -291,6 +292,7 @@ def test_interrupted_at_any_step_it_can_be_run_again(tree, tmp_path, monkeypatch
     """Each step that changes the tree is the last one once."""
     write(tree, {"tests/labs/test_2a_election.py": "print()\n", "docs/old.md": "mine", "raft/raft.py": "mine"})
     (tree / "tests/labs/test_4a_service.py").unlink()
+    monkeypatch.setattr("tester.course.update.marker.time", SimpleNamespace(time=lambda: 0))
     whole = shutil.copytree(tree, tmp_path / "whole")
     kept = "  docs/old.md\n  tests/labs/test_2a_election.py\n"
     assert kept in update(whole)

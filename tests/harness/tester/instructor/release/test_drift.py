@@ -78,8 +78,8 @@ def test_an_edit_in_the_lab_is_named_and_its_remedy_works(path):
 def test_a_changed_rule_is_named_until_the_lab_has_it():
     edit("course.toml", "runs = 1", "runs = 1\nlate.percent_per_day = 5")
     [warning] = warnings()
-    assert "course.toml (late.percent_per_day); run `tester update lab --course course.toml" in warning
-    assert "differs" not in command("update lab --course course.toml")
+    assert "course.toml (late.percent_per_day); run `tester update`" in warning
+    assert "differs" not in command("update")
     assert warnings() == []
 
 
@@ -88,7 +88,6 @@ def test_a_students_workflow_follows_the_course():
     command("github lab --parts 2A")
     shutil.copytree("lab", "ann")
     command("github lab --parts 2B --force")
-    command("update lab --course course.toml")
     environment = {**os.environ, "PYTHONPATH": str(install_harness(Path("lab"), Path("site")).resolve())}
     subprocess.run([sys.executable, "-m", "tester", "update", "../ann"], cwd="lab", env=environment, check=True)
     assert "--parts 2B" in Path("ann", workflow).read_text()

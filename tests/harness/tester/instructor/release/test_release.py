@@ -12,6 +12,7 @@ import subprocess
 import tomllib
 from collections.abc import Callable
 from pathlib import Path
+from types import SimpleNamespace
 
 import msgspec
 import pytest
@@ -535,6 +536,7 @@ def test_a_full_disk_leaves_the_earlier_release(tmp_path, monkeypatch, ready_mad
 @pytest.mark.slow
 @pytest.mark.parametrize("moved", [0, 1, 40, -1], ids=["no file", "one file", "some files", "all but the marker"])
 def test_an_interrupted_release_can_be_repeated(tmp_path, monkeypatch, ready_made, moved):
+    monkeypatch.setattr("tester.course.update.marker.time", SimpleNamespace(time=lambda: 0))
     assert command_line(tmp_path / "whole").exit_code == 0
     whole = files_in(tmp_path / "whole")
     steps, move = iter(range(moved % len(whole))), shutil.move

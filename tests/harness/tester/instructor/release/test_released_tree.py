@@ -18,15 +18,17 @@ from labrpc.base.code_rules import IS_IMPLEMENTED
 from labrpc.base.verdict import Verdict
 from raftlab.labs import MARKER
 from tester.course.submission.submission import Submission
+from tester.course.update.apply import write_lab
 from tester.course.update.marker import Marker, digest_of, marker_in
 from tester.engine.graded import graded_tests
+from tester.instructor.release.issue_release import issued
 from tester.instructor.roster.downloads.read_download import take_all
 from tester.parts import PARTS
 from tests.harness.conftest import ROOT
 from tests.harness.own_pytest import outside_of_pytest
 from tests.harness.report_reading import flattened
 from tests.harness.solutions import attempt
-from tests.harness.students_labs import install_harness, students_lab
+from tests.harness.students_labs import install_harness, plain_release
 from tests.harness.verdicts import assert_breaks
 
 pytestmark = pytest.mark.slow
@@ -102,7 +104,8 @@ ELECTION = {
 @pytest.fixture(scope="module")
 def lab(tmp_path_factory) -> Path:
     """The released lab. Its harness is installed in the folder `site` beside it."""
-    folder = students_lab(tmp_path_factory.mktemp("release") / "lab")
+    folder = tmp_path_factory.mktemp("release") / "lab"
+    write_lab(folder, issued(plain_release(), folder, None))
     install_harness(folder, folder.with_name("site"))
     return folder
 
@@ -333,8 +336,8 @@ def test_a_corrected_release_updates_the_tree_of_who_has_written_2a(lab, own):
 
     told = run(lab, "-m", "tester", "update", str(own))
 
-    assert told.startswith("changed  tests/labs/test_2a_election.py: changed test_initial_election")
-    assert len(told.splitlines()) == 1
+    _, change = told.splitlines()
+    assert change.startswith("changed  tests/labs/test_2a_election.py: changed test_initial_election")
     assert results(own, "-k", "test_initial_election", "--seed", "1") == {"test_initial_election": ("", "")}
     assert (own / "raft" / "raft.py").read_text() == written
 

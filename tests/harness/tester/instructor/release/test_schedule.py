@@ -98,8 +98,8 @@ def test_grading_uses_the_calendars_deadlines_unless_a_part_has_its_own():
 
 
 def test_the_calendar_ends_with_the_next_date():
-    *_, last = calendar_lines(course_with(START), ("2A", "2B", "2C", "2D", "3A"))
-    assert last == "next: on 2030-10-28 00:00 CET, update the lab with --course to hand out 3B and 4A"
+    *_, last = calendar_lines(course_with(START), ("2A", "2B", "2C", "2D", "3A"), "tester update")
+    assert last == "next: on 2030-10-28 00:00 CET, run `tester update` to hand out 3B and 4A"
 
 
 @pytest.mark.parametrize(

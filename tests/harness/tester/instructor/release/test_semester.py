@@ -7,14 +7,18 @@ import re
 import shutil
 import subprocess
 import zipfile
+from dataclasses import replace
 from pathlib import Path
 from types import SimpleNamespace
 
 import pytest
 
 from tester.base.course_parts import use_course
+from tester.course.update import marker
+from tester.course.update.apply import write_lab
 from tester.course.update.marker import marker_in
-from tester.instructor.release import given_raft, schedule
+from tester.instructor.release import given_raft, publication, schedule
+from tester.instructor.release.harness_wheel import with_wheel
 from tester.instructor.release.release_rules import load_manifest
 from tester.instructor.release.solution_lines import leaks, secret_lines
 from tester.instructor.release.students_tree import dead_links
@@ -24,7 +28,7 @@ from tests.harness.conftest import ROOT
 from tests.harness.docs.answers import files_with_answers
 from tests.harness.docs.documents import run
 from tests.harness.own_pytest import run_tester
-from tests.harness.students_labs import files_in, install_harness
+from tests.harness.students_labs import files_in, install_harness, students_lab, unpacked
 from tests.harness.tester.course.handed_in import make_folder
 
 pytestmark = pytest.mark.slow
@@ -36,9 +40,11 @@ start = 2030-09-02  # HUSH
 runs = 1
 late.percent_per_day = 25
 instructor.given_raft = true
+instructor.publish."docs/handouts/2a-answers.md" = 2030-10-07
 """
 OWN_FILES = {
-    "docs/handouts/4b-notes.md": b"# LATER",
+    "docs/handouts/2a-answers.md": b"# OUR-ANSWERS",
+    "docs/handouts/4b-notes.md": b"# LATER-NOTES",
     "tests/labs/test_2b_ours.py": b"""\
 import pytest
 from tester.testing import part
@@ -89,11 +95,16 @@ def all_bytes_of_the_lab() -> dict[str, bytes]:
     return found
 
 
-def check_lab(parts: str, *, has_raft: bool) -> None:
+def check_lab_and_site(parts: str, *, has_raft: bool) -> None:
     found = all_bytes_of_the_lab()
+    site = {f"handouts/{path}": content for path, content in files_in("handouts").items()}
+    for files in (found, site):
+        assert any(b"LATER-NOTES" in content for content in files.values()) == ("4B" in parts)
+        assert any(b"OUR-ANSWERS" in content for content in files.values()) == ("2C" in parts)
+    assert {page.stem.upper() for page in Path("handouts").glob("[1-9]?.html")} == {*parts.split()}
+    found |= site
     secret = Path("secret").read_bytes().strip()
     assert [path for path, content in found.items() if b"HUSH" in content or secret in content] == []
-    assert any(b"# LATER" in content for content in found.values()) == ("4B" in parts)
     assert files_with_answers(found) == []
     leaking = {Path(leak.partition(":")[0]).parent for leak in leaks(secret_lines(load_manifest(ROOT)), found)}
     assert leaking == ({Path("given/raft")} if has_raft else set())
@@ -103,15 +114,16 @@ def check_lab(parts: str, *, has_raft: bool) -> None:
 def test_a_semester_from_one_date(monkeypatch):
     def on(day: str) -> None:
         clock = SimpleNamespace(time=datetime.datetime.fromisoformat(f"2030-{day} 12:00Z").timestamp)
-        for module in (schedule, given_raft):
+        for module in (schedule, given_raft, publication, marker):
             monkeypatch.setattr(module, "time", clock)
 
     def update(day: str, parts: str, *, has_raft: bool = False) -> str:
         on(day)
-        printed = instructor("update lab --course course.toml")
+        printed = instructor("update")
+        assert "commit and push all changes in lab" in printed
         student(f"git add -A && {GIT} commit -qm update --allow-empty", folder="lab")
         student(f"{GIT} pull -q --no-rebase --no-edit")
-        check_lab(parts, has_raft=has_raft)
+        check_lab_and_site(parts, has_raft=has_raft)
         files = files_in("ann")
         assert files.items() >= work.items()
         assert [*Path("ann/.harness").iterdir()] == [wheel], "she need not install again"
@@ -122,7 +134,8 @@ def test_a_semester_from_one_date(monkeypatch):
     make_folder(Path(), {"course.toml": RULES.encode(), **OWN_FILES})
     on("08-20")
     assert "next: on 2030-09-23" in instructor("release --git")
-    check_lab("2A 3A", has_raft=False)
+    instructor("handouts --no-pdf")
+    check_lab_and_site("2A 3A", has_raft=False)
     assert len(files_in("lab")) < 70
     install_harness(Path("lab"), Path("site"))
     student("git clone -q lab ann", folder=".")
@@ -136,7 +149,7 @@ def test_a_semester_from_one_date(monkeypatch):
     checked = student("tester check --parts 2A -n 1")
     assert ("60 of 60" in checked, "differ" in checked) == (True, False), checked
 
-    update("09-23", "2A 2B 3A")
+    assert "next: on 2030-10-07 00:00 CEST, run `tester update`" in update("09-23", "2A 2B 3A")
     update("10-07", "2A 2B 2C 3A")
     assert "1 passed" in student("pytest -k test_persist_basic --seed 1")
     update("10-14", "2A 2B 2C 2D 3A")
@@ -182,7 +195,21 @@ def test_a_student_without_git_gets_updates_from_a_newer_lab():
 
     COURSE.write_text('parts = ["3A"]')  # a new folder lacks 2A
     instructor("release newer --course course.toml")
-    student("tester update ../ann", folder="newer")
+    student("python -m zipfile -c ../newer.zip ../newer && tester update ../newer.zip")
     assert marker_in(Path("ann")).parts == ("2A", "3A")
     assert files_in("ann").keys() >= {*files_in("lab"), *files_in("newer")}
     assert Path("ann/raft/raft.py").read_bytes() == b"mine = True"
+
+
+def test_a_student_updates_to_a_newer_version_with_the_environment_that_she_has():
+    ann = students_lab(Path("ann"))
+    install_harness(ann, Path("site"))
+    release = unpacked()
+    settings = re.sub(rb'(?m)^version = ".*"', b'version = "99.0.0"', release.files["pyproject.toml"], count=1)
+    write_lab(Path("newer"), with_wheel(replace(release, files={**release.files, "pyproject.toml": settings})))
+
+    assert "install.py" in student("tester update ../ann", folder="newer")
+
+    assert files_in("ann") == files_in("newer")
+    # A real environment takes raft/ from her lab, which now asks for the newer harness.
+    assert "is up to date" in student('PYTHONPATH="../ann:$PYTHONPATH" tester update ../ann', folder="newer")
