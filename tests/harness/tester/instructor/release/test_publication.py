@@ -10,7 +10,6 @@ from types import SimpleNamespace
 import pytest
 
 from labrpc.errors import UsageError
-from tester.base.course_parts import use_course
 from tester.course.settings.course_file import load_course
 from tester.course.update.marker import Marker
 from tester.instructor.release import publication
@@ -28,24 +27,20 @@ COURSE = Path("course.toml")
 RULES = """\
 parts = ["2A", "2B", "3A"]
 timezone = "UTC"
+late.percent_per_day = 100
 part.2A.due = 2030-10-01T12:00:00
 part.2B.due = 2030-10-10T12:00:00
 part.3A.due = 2030-10-20T12:00:00
-late.percent_per_day = 100
 """
 PAGE = "docs/handouts/0-review.md"
 ANSWERS = (ROOT / "docs/teaching/answers/2a.md").read_bytes()
 
 
 @pytest.fixture(autouse=True)
-def folder(tmp_path, monkeypatch):
+def on(tmp_path, monkeypatch):
+    """Goes to an empty folder, and returns a function that sets the clock to a day of 2030."""
     monkeypatch.chdir(tmp_path)
-    yield
-    use_course(None)
 
-
-@pytest.fixture
-def on(monkeypatch):
     def set_day(day: str) -> None:
         now = datetime.datetime.fromisoformat(f"2030-{day} 18:00Z")
         monkeypatch.setattr(publication, "time", SimpleNamespace(time=now.timestamp))

@@ -111,6 +111,7 @@ def check_lab_and_site(parts: str, *, has_raft: bool) -> None:
     assert {part_of(path.removeprefix("released.zip/")) for path in found} - {""} == {*parts.split()}
 
 
+@pytest.mark.timeout(900)  # it builds the website seven times
 def test_a_semester_from_one_date(monkeypatch):
     def on(day: str) -> None:
         clock = SimpleNamespace(time=datetime.datetime.fromisoformat(f"2030-{day} 12:00Z").timestamp)

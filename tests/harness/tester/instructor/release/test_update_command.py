@@ -8,7 +8,6 @@ from unittest.mock import Mock
 import pytest
 
 from labrpc.errors import UsageError
-from tester.base.course_parts import use_course
 from tester.course.settings.course_file import load_course
 from tester.instructor.release import printed_handouts, update_command
 from tester.instructor.release.handouts.pdf_files import weasy_printer
@@ -30,8 +29,7 @@ def handouts_command(tmp_path, monkeypatch):
     monkeypatch.setattr(update_command, "checked_release", lambda *_: plain_release())
     monkeypatch.setattr(update_command, "check_hand_out", lambda *_: None)
     monkeypatch.setattr(printed_handouts, "handouts_command", command := Mock())
-    yield command
-    use_course(None)
+    return command
 
 
 def test_the_first_lab_is_left_to_a_release():
