@@ -162,10 +162,15 @@ class _LineSorter:
 
     def _without_other_uploads(self, listing: Listing, author: str, lines: list[LateLine]) -> list[LateLine]:
         """Leaves out the teammates' lines that show another upload than that of the member who has handed in."""
-        own_times = {line.listed_time for line in lines if line.is_about_own_work and line.has_work}
+
+        def time_in(line: LateLine) -> str | float:
+            # In an export, the days also differ if only one member has an extension.
+            return line.listed_time or ("" if listing.lines.is_whole_class else line.days)
+
+        own_times = {time_in(line) for line in lines if line.is_about_own_work and line.has_work}
         if not own_times:
             return lines
-        others = [line for line in lines if line.has_work and line.listed_time not in own_times]
+        others = [line for line in lines if line.has_work and time_in(line) not in own_times]
         if others:
             what = f"a submission of the teammate {name_in(others[0].row)} that has not been graded"
             self._findings.doubt([author], self._part, ungraded_work(listing, what))

@@ -84,7 +84,8 @@ class LateLists:
             has_no_times = not self._of_course.get(part) and all(own.receipt.is_untimed for own in work)
             if (is_graded_with_one or has_no_times) and replaces(reading, saved_by_name.get(name)):
                 # The next upload may use this path for another part.
-                self._keep(part, name, SavedList("", reading.content, reading.saved_at))
+                copies = {reading.place: reading.saved_at}
+                self._keep(part, name, SavedList("", reading.content, reading.saved_at, copies=copies))
 
     def read(self) -> Mapping[str, list[Listing]]:
         """Returns the lists of each part, beginning with the highest rank. Raises `UsageError` if one is invalid."""
@@ -127,7 +128,7 @@ class LateLists:
         if last := saved_by_name.get(name):
             reading.listed_since = last.listed_since
             if reading.content == last.content:
-                reading.copies = last.copies | {last.place: last.saved_at}
+                reading.copies = last.copies | {last.place: last.saved_at} | reading.copies
         saved_by_name[name] = reading
         self._new.add((part, name))
 

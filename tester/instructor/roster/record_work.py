@@ -85,7 +85,7 @@ class Delivery:
         receipt = structs.replace(receipt, submitted_by=_submitted_by(hand_in))
         if counted is None:
             return replace(hand_in.result, receipt=receipt)
-        is_given_alone = not hand_in.among and (self.is_single or not hand_in.owners)
+        is_given_alone = self.is_single and not hand_in.among
         if not is_given_alone and not _lacks_system_name(hand_in, counted):
             if was_repaired(hand_in, self.records, key, part):
                 receipt = structs.replace(receipt, first_grading=_BEFORE_ALL_GRADINGS)
@@ -101,6 +101,8 @@ class Delivery:
         receipt = structs.replace(
             upload.receipt, first_grading=grading, last_grading=grading, chosen_in=grading, last_saved=hand_in.saved.at
         )
+        # It may also be a new submission that the student has sent by mail.
+        receipt = structs.replace(receipt, submitted_by=_submitted_by(hand_in))
         return _in_place_of(upload, hand_in, receipt)
 
     def _seen_again(self, hand_in: HandIn, known: Work, *, is_chosen: bool) -> Work:

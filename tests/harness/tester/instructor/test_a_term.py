@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import csv
 import json
+import re
 import zipfile
 from pathlib import Path
 
@@ -34,6 +35,7 @@ COLUMNS = (
     "Identifier,Full name,Status,Group,Grade,Maximum grade,Grade can be changed,Last modified (submission),"
     "Last modified (grade),Feedback comments"
 )
+LATE_AT_FIRST = {"Dee Dunn": "2 days 20 hours", "Team Red": "5 hours"}
 FIRST_EXCEPTIONS = "name,part,extension,points,adjustment,reason\nDee Dunn,2A,3,,,\n"
 
 Work = dict[str, dict[str, bytes]]
@@ -124,7 +126,7 @@ def work_of_the_class(tmp_path: Path) -> Work:
 def check_first_assignment(work: Work) -> None:
     # Dee has an extension, the team spends a slip day, Eve has copied, and Fay's leaders are silent.
     Path("exceptions.csv").write_text(FIRST_EXCEPTIONS)
-    hand_in("2A", work, {"Dee Dunn": "2 days 20 hours", "Team Red": "5 hours"})
+    hand_in("2A", work, LATE_AT_FIRST)
     assert "Fay Fox" in grade("2A", "--dry-run")
     assert not Path("grades").exists()
     assert "tester similar" in grade("2A")
@@ -137,11 +139,11 @@ def check_first_assignment(work: Work) -> None:
 def check_resubmissions(work: Work) -> None:
     # Fay hands in again: first with a new comment, which meets the same seed, then a day late with a correction.
     failed = results("Fay")["tests"][0]["extra_data"]["failing_seeds"]
-    hand_in("2A", {"Fay Fox": {path: text + b"# again\n" for path, text in work["Fay Fox"].items()}}, {})
+    hand_in("2A", {"Fay Fox": {path: text + b"# again\n" for path, text in work["Fay Fox"].items()}}, LATE_AT_FIRST)
     grade("2A")
     assert results("Fay")["tests"][0]["extra_data"]["failing_seeds"] == failed != []
     work["Fay Fox"] = raft_in(ROOT)
-    hand_in("2A", {"Fay Fox": work["Fay Fox"]}, {"Fay Fox": "23 hours"})
+    hand_in("2A", {"Fay Fox": work["Fay Fox"]}, LATE_AT_FIRST | {"Fay Fox": "23 hours"})
     grade("2A")
     assert uploaded("2A") == ["50"] * 6
 
@@ -199,9 +201,10 @@ def test_work_that_is_newer_than_the_worksheet_is_named():
     for name in ("Ann Ames", "Bo Li"):
         make_zip(Path(f"{name}.zip"), code)
     table = f"[instructor]\nresults = 'grades'\nhidden_seed_file = 'secret'\n2A.submitted = '{worksheet}'"
-    Path("course.toml").write_text(f"{COURSE}\n{table}")
+    Path("course.toml").write_text(f"{COURSE.replace('10-10', '10-01')}\n{table}")
     command = "grade", "--parts", "2A", "-n", "1", "Ann Ames.zip", "Bo Li.zip"
-    assert "after you downloaded" not in succeeds(*command)
+    succeeds(*command)
     for name in ("Ann Ames", "Cid Cole"):
         make_zip(Path(f"{name}.zip"), {**code, "raft/raft.py": code["raft/raft.py"] + b"VERSION = 2\n"})
-    assert "late days of Ann Ames, Cid Cole may be wrong" in succeeds(*command, "Cid Cole.zip", "--dry-run")
+    said = command_line(*command, "Cid Cole.zip", "--dry-run").output
+    assert re.findall(r"in doubt +(\w+)", said) == ["Ann", "Cid"]

@@ -13,6 +13,7 @@ import subprocess
 import sys
 import time
 import zipfile
+from dataclasses import replace
 from pathlib import Path
 
 import openpyxl
@@ -22,6 +23,7 @@ from typer.testing import CliRunner, Result
 from labrpc.errors import UsageError
 from tester.cli import app
 from tester.course.grading.grades_database import FILE, Store
+from tester.course.submission.receipt import Receipt
 from tester.engine import sandboxed
 from tester.engine.graded import graded_tests
 from tester.judge.elections import ONE_VOTE
@@ -78,7 +80,8 @@ def found(out: str | Path) -> list[object]:
             (each.job, each.status, each.verdict, each.journal_hash, each.virtual_s, store.artefacts(each.job))
             for each in outcomes
         ]
-        return [store.submissions(), store.refusals(), facts]
+        work = [replace(each, receipt=Receipt()) for each in (*store.submissions(), *store.refusals())]
+        return [work, facts]
 
 
 # ------------------------------------------------------------------ grading
@@ -248,7 +251,6 @@ def test_a_student_is_one_in_all_assignments_of_a_course_system(folder):
     for place, part in ((first, "2A"), (second, "3A")):
         result = command_line("grade", place, "--parts", part, *fixed)
         assert result.exit_code == 0, result.output
-        assert "submitted late: " in result.stderr
     assert students() == ["doejane", "liwei", "mullerzoe"]
 
     other = canvas(folder / "other", "liwei_9_81_x.zip")

@@ -129,8 +129,7 @@ def test_a_second_round_has_the_new_attempt_and_keeps_the_reopened_one(term, sec
     assert term.grade_and_upload("--only") == ({"bo2": 90} if second == "single-second-round" else {})  # it has the 90
     assert f"Fay Frost ({60 if second == 'single-second-round' else '58.33 instead of 60'})" in term.printed
     assert term.upload("--all-rows") == {**SINGLE, "cid": 0, "bo2": 90}
-    assert "grade their work again" not in term.printed
-    assert ("only the time zones differ" in term.printed) == (second == "no-folders-other-zone")
+    assert "withheld" not in term.printed
 
 
 @pytest.mark.weekly

@@ -44,7 +44,8 @@ def test_a_team_has_one_line_and_namesakes_have_one_each():
         make_folder(Path("class", f"{folder}_assignsubmission_file"), WORK)
     Path("teams.csv").write_text("name,team\nAnn,Red\nBo,Red")
     Path("names.csv").write_text("name,student\nWei Li_3_assignsubmission_file,Wei Li (physics)")
-    golden("\n".join(listing("--teams", "teams.csv", "--names", "names.csv")))
+    Path("late.csv").write_text("name,days_late")
+    golden("\n".join(listing("--teams", "teams.csv", "--names", "names.csv", "--submitted", "late.csv")))
 
 
 def test_a_name_cannot_add_a_line_or_a_colour():

@@ -198,9 +198,10 @@ def test_a_new_attempt_gets_the_same_grade_only_after_it_was_graded(course):
     upload(course, moodle(*EMPTY))
     later = worksheet("Submitted for grading,20 May,", "Draft (not submitted),20 May,", f"{REOPENED},")
     grades, said = upload(course, later)
-    assert (grades, "was graded: Ann (33.35); Bo (33.35); download" in said) == ({}, True)
+    assert (grades, "was graded: Ann (33.35); Bo (33.35); export" in said) == ({}, True)
     course.grade("2A", [File("Ann", PARTIAL, version=1)])
-    assert upload(course, later)[0] == {"Ann": "33.35"}
+    grades, said = upload(course, later)
+    assert grades == {"Ann": "33.35"}, said
 
 
 @pytest.mark.parametrize("zero_was_written", [True, False])
