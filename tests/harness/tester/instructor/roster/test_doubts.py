@@ -1,0 +1,122 @@
+"""A doubt withholds only the grades that it is about, and its remedy settles it.
+
+The state machine in ../semesters follows the remedies for stale files. These tests have the cases that it lacks.
+"""
+
+from __future__ import annotations
+
+import os
+import shutil
+import time
+from pathlib import Path
+
+import pytest
+
+from labrpc.errors import UsageError
+from tests.harness.tester.instructor.roster.quick_commands import PARTIAL, File, QuickCourse, withheld
+
+pytestmark = pytest.mark.slow
+
+SLIP_DAYS = 'runs = 1\nparts = ["2A", "2B"]\n[late]\npercent_per_day = 10\nslip_days = 2\n'
+
+
+def uploaded(course: QuickCourse, part: str, *names: str, **options: object) -> dict[str, str]:
+    gradebook = f"name,{part}\n" + "".join(f"{name},\n" for name in names)
+    return {name: grade for name, grade in course.upload(part, gradebook, **options).lines[1:] if grade}
+
+
+def save_again(path: Path, text: str) -> None:
+    """Gives the file a later date even on a file system with a coarse clock."""
+    path.write_text(text)
+    os.utime(path, (time.time(), time.time() + 2))
+
+
+def test_points_by_hand_settle_a_doubt(course):
+    course.write("course.toml", "runs = 1\n[late]\npercent_per_day = 10")
+    said = course.grade("2A", [File("Ann"), File("Bo")], submitted="name,days_late\nAnn,1\nAnn,2\n")
+    assert ([*withheld(said)], uploaded(course, "2A", "Ann", "Bo")) == (["Ann"], {"Bo": "100"})
+
+    course.write("exceptions.csv", "name,part,points,reason\nAnn,2A,85,as agreed")
+
+    assert uploaded(course, "2A", "Ann", "Bo") == {"Ann": "85", "Bo": "100"}
+
+
+def test_a_doubt_lasts_while_other_parts_are_graded_and_withholds_their_slip_days(course):
+    course.write("course.toml", SLIP_DAYS)
+    late_list = course.write("first.csv", "name,days_late\nAnn,1\nAnn,2\n")
+    course.grade("2A", [File("Ann"), File("Bo")], submitted=late_list)
+    said = course.grade("2B", [File("Ann"), File("Bo")], submitted="name,days_late\nAnn,1\nBo,1\n")
+    assert "settle the grade of 2A" in withheld(said)["Ann"]
+    assert uploaded(course, "2B", "Ann", "Bo") == {"Bo": "100"}
+
+    save_again(late_list, "name,days_late\nAnn,2\n")
+
+    assert uploaded(course, "2B", "Ann", "Bo") == {"Ann": "90", "Bo": "100"}
+
+
+def test_a_part_that_is_not_assigned_stops_withholding_slip_days(course):
+    course.write("course.toml", SLIP_DAYS)
+    said = course.grade("2B", [File("Ann"), File("Bo")], submitted="name,days_late\nAnn,1\n")
+    assert [*withheld(said)] == ["Ann"]
+    assert "take it out of `parts`" in withheld(said)["Ann"]
+
+    course.write("course.toml", SLIP_DAYS.replace('"2A", ', ""))
+
+    assert uploaded(course, "2B", "Ann", "Bo") == {"Ann": "100", "Bo": "100"}
+
+
+def test_the_lists_may_keep_a_student_who_has_left(course):
+    late_list = "name,days_late\nAnn,2\nAnna,1\n"
+    course.write("exceptions.csv", "name,part,adjustment,reason\nAnna,2A,5,a talk")
+    course.grade("2A", [File("Ann"), File("Anna"), File("Bo")], submitted=late_list)
+
+    said = course.grade("2A", [File("Ann"), File("Bo")], submitted=late_list, only=True)
+
+    assert (withheld(said), uploaded(course, "2A", "Ann", "Bo")) == ({}, {"Ann": "80", "Bo": "100"})
+
+
+def test_a_changed_list_of_teams_withholds_only_the_student_who_has_moved(course):
+    files, everybody = [File("red"), File("blue", PARTIAL)], ("Ann", "Bo", "Cid")
+    teams = course.write("groups.csv", "name,team\nAnn,red\nBo,red\nCid,blue\n")
+    course.grade("2A", files, teams=teams)
+    save_again(teams, "name,team\nAnn,red\nBo,blue\nCid,blue\n")
+    assert uploaded(course, "2A", *everybody) == {"Ann": "100", "Cid": "33.35"}
+
+    course.grade("2A", files, teams=teams)
+
+    assert uploaded(course, "2A", *everybody) == {"Ann": "100", "Bo": "33.35", "Cid": "33.35"}
+
+
+@pytest.mark.parametrize(("teams", "grade"), [("Ann,red\nBo,red", "100"), ("Ann,\nBo,", "0")], ids=["team", "alone"])
+def test_an_earlier_teammates_work_is_in_doubt_until_the_teams_of_the_part_are_listed(course, teams, grade):
+    course.grade("2A", [File("red")], teams="name,team\nAnn,red\nBo,red")
+    assert [*withheld(course.grade("2B", [File("Ann")]))] == ["Bo"]
+    assert uploaded(course, "2B", "Ann", "Bo", missing_as_zero=True) == {"Ann": "100"}
+
+    course.grade("2B", [File("Ann")], teams=f"name,team\n{teams}")
+
+    assert uploaded(course, "2B", "Ann", "Bo", missing_as_zero=True) == {"Ann": "100", "Bo": grade}
+
+
+@pytest.mark.parametrize("name", ["Group_7", "Group 7"])
+def test_a_team_on_canvas_may_have_numbers_in_its_name(course, name):
+    file = File(f"{name.lower().replace(' ', '')}_101_9001_hand-in.zip")
+    course.grade("2A", [file], teams=f"name,canvas_user_id,group_name\nAnn,101,{name}\nBo,102,{name}")
+
+    filled = course.upload("2A", "Student,ID,Section,2A\nAnn,101,A,\nBo,102,A,")
+
+    assert [line[-1] for line in filled.lines[1:]] == ["100", "100"]
+
+
+def test_a_clone_with_an_old_course_file_is_refused_until_it_has_pulled(course, tmp_path):
+    stale = QuickCourse(tmp_path / "clone")
+    os.utime(shutil.copy(course.folder / "course.toml", stale.folder), (1, 1))
+    rules = course.write("course.toml", "runs = 1\n[late]\npercent_per_day = 20")
+    course.grade("2A", [File("Ann")], submitted="name,days_late\nAnn,1")
+    with pytest.raises(UsageError, match="git pull"):
+        stale.grade("2A", [File("Ann")], out=course.folder / "grades")
+
+    shutil.copy(rules, stale.folder)
+    stale.grade("2A", [File("Ann")], out=course.folder / "grades")
+
+    assert course.totals() == {"Ann": 80}
