@@ -49,7 +49,8 @@ def a_term(folder: Path, size: int) -> dict[str, Callable[[], object]]:
     course, parts = QuickCourse(folder), [assignment(number, size) for number in range(len(GRADED))]
     dates = "".join(f"[part.{it.part}]\ndue = {time_of(it.due).isoformat()}\n" for it in parts)
     course.write("course.toml", f'runs = 1\ntimezone = "UTC"\n[late]\npercent_per_day = 10\nslip_days = 3\n{dates}')
-    with mock.patch.object(grade, "_show", return_value=Points()):  # the results are needed only at the end
+    no_points = Points(standings={part: {} for part in GRADED})
+    with mock.patch.object(grade, "_show", return_value=no_points):  # the results are needed only at the end
         for each in parts:
             grade_part(course, each)
     lines = [(of.teams.get(it, it), of.part, 1, -5, "copied") for of in parts for it in range(0, size, 10)]

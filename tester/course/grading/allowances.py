@@ -68,7 +68,7 @@ def with_slip_days(
         days = allowed.days_beyond(handed_in[part].days_late)
         if allowed.points is not None or not rules.late_of(part).taken(Fraction(1), days):
             continue
-        together = handed_in[part].digest, rules.due.get(part), handed_in[part].days_late
+        together = handed_in[part].origin, rules.due.get(part), handed_in[part].days_late
         before = spent.get(together, 0)
         found[part] = replace(allowed, slip_days=min(before + left, math.ceil(days)))
         spent[together] = max(before, found[part].slip_days)

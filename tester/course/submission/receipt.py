@@ -19,6 +19,8 @@ class Receipt(msgspec.Struct, frozen=True, omit_defaults=True):
         late_list: the name of the list of late work that applies, or "".
         listed_time: the time of submission as that list writes it, which does not depend on the course's time zone.
         submitted_by: a time by which the instructor had the files, or 0 if none is known.
+        cut_off: the deadline by which a repository's commit was chosen, including the grace period, or 0.
+        repairs: the digest of the submission that these files are a repair of, or "".
     """
 
     first_grading: int = 0
@@ -33,3 +35,5 @@ class Receipt(msgspec.Struct, frozen=True, omit_defaults=True):
     late_list: str = ""
     listed_time: str = ""
     submitted_by: float = 0.0
+    cut_off: float = 0.0
+    repairs: str = ""

@@ -43,6 +43,11 @@ class Submission:
     content: str = field(default="", compare=False)
     receipt: Receipt = field(default_factory=Receipt)
 
+    @property
+    def origin(self) -> str:
+        """The digest of the files that the student has handed in, even if these files are the instructor's repair."""
+        return self.receipt.repairs or self.digest
+
 
 @dataclass(frozen=True)
 class Refusal:

@@ -108,7 +108,9 @@ class _ExceptionsReader:
             parts = filter(self._rules.parts.__contains__, _parts_in(row, self._rules))
             strays += [(row, part) for part in parts if not self._apply(row, part)]
         for row, part in strays:
-            self._unknown.add(row, part, [key for key in self._counted_in(part) if self._would_change(row, key, part)])
+            people = (key for key, student in self._records.roster.students.items() if not student.is_team)
+            keys = dict.fromkeys([*self._counted_in(part), *people])
+            self._unknown.add(row, part, [key for key in keys if self._would_change(row, key, part)])
         return self._granted
 
     def _apply(self, row: SheetRow, part: str) -> bool:
@@ -121,7 +123,8 @@ class _ExceptionsReader:
         for key in keys:
             before = self._granted.get(key, {}).get(part, Allowance())
             new = _allowance_in(row, part, self._rules)
-            if doubt := _granted_twice(row, part, before, new) or self._is_for_team(row, key, part, before, new):
+            doubt = _about_points(row, new, part, self._rules) or _granted_twice(row, part, before, new)
+            if doubt := doubt or self._is_for_team(row, key, part, before, new):
                 self._findings.doubt([key], part, doubt)
             else:
                 self._granted.setdefault(key, {})[part] = _combined(before, new)
@@ -143,7 +146,7 @@ class _ExceptionsReader:
         granted = self._granted.get(key, {}).get(part, Allowance())
         if row.cells.get("adjustment") or row.cells.get("points"):
             return bool(row.cells.get("adjustment")) or granted.points is None
-        if granted.extension or granted.until or granted.points is not None:
+        if granted.extension or granted.until or granted.points is not None or key not in self._counted_in(part):
             return False
         work, rules = self._counted_in(part)[key].work, self._rules
         days_late = work.arrival.days_late(work.days_late, rules.due_at(part), rules.timezone)
@@ -163,9 +166,7 @@ def _allowance_in(row: SheetRow, part: str, rules: Rules) -> Allowance:
     extension, until = extension_in(row, [part], rules)
     points = _points(row, "points")
     adjustment = _points(row, "adjustment")
-    reasons = () if points is None and adjustment is None else (_reason_in(row),)
-    if points is not None:
-        _check_range(row, points, part, rules)
+    reasons = () if points is None and adjustment is None else (plain(row.first(_REASON)),)
     return Allowance(extension, 0, points, adjustment or Decimal(0), reasons, until)
 
 
@@ -179,23 +180,18 @@ def _combined(before: Allowance, new: Allowance) -> Allowance:
     )
 
 
-def _reason_in(row: SheetRow) -> str:
-    reason = plain(row.first(_REASON))
-    if not reason:
-        raise UsageError(
-            f"{row.where}: points that you set by hand need a reason; fill in the column `reason`, which the student "
-            "will see"
-        )
-    return reason
-
-
-def _check_range(row: SheetRow, points: Decimal, part: str, rules: Rules) -> None:
-    if not 0 <= points <= rules.points_of(part):
-        raise UsageError(
-            f"{row.where}: the column `points` contains {shown(points)}, expected 0 to "
-            f"{shown(rules.points_of(part))} (the maximum for {part}); to add or deduct points, use the column "
-            "`adjustment`"
-        )
+def _about_points(row: SheetRow, new: Allowance, part: str, rules: Rules) -> Doubt | None:
+    if not all(new.reasons):
+        evidence = f"{row.where}: points that you set by hand need a reason"
+        return Doubt(Question.EXCEPTION, evidence, "fill in the column `reason`, which the student will see")
+    if new.points is None or 0 <= new.points <= rules.points_of(part):
+        return None
+    return Doubt(
+        Question.EXCEPTION,
+        f"{row.where}: the column `points` contains {shown(new.points)}, expected 0 to "
+        f"{shown(rules.points_of(part))} (the maximum for {part})",
+        "to add or deduct points, use the column `adjustment`",
+    )
 
 
 def _granted_twice(row: SheetRow, part: str, before: Allowance, new: Allowance) -> Doubt | None:

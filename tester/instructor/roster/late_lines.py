@@ -37,7 +37,7 @@ def apply_late_lists(
         listing, lines = _list_that_applies(author, last_graded(hand_ins), sorted_lists)
         doubts = []
         if listing is not None:
-            listed = ListedAuthor(hand_ins, listing, lines, rules, records.dates.get(part, ()))
+            listed = ListedAuthor(hand_ins, listing, lines, rules, records.dates.get(part, ()), records.gradings)
             doubts = listed.apply()
             records.put_all(author, part, listed.hand_ins)
         work = records.work[author][part]
@@ -59,8 +59,8 @@ def _about_untimed_work(listing: Listing | None, lines: Sequence[LateLine], part
         return Doubt(
             Question.TIME,
             "no list says when the work was submitted",
-            f"save a list of late work as {part}/late.csv, or give one with --submitted; if nobody is late, the list "
-            "needs only the line `name,days_late`",
+            f"save a list of late work as {part}/late.csv, or grade that work with --submitted; if nobody is late, "
+            "the list needs only the line `name,days_late`",
         )
     path = listing.lines.path
     if any(line.is_reopened for line in lines):
@@ -138,14 +138,17 @@ class _LineSorter:
         """Handles the `line` of a student for whom no work counts. `is_graded` says that a team has the listed work."""
         if not line.shows_submission or self._unknown.others.have_graded(line.row, self._part):
             return
-        if is_graded:
+        ungraded = ungraded_work(listing, "a submission that has not been graded")
+        if key in self._matcher.records.withdrawn.get(self._part, ()):  # the student has probably left the course
+            self._findings.against_zero[key, self._part] = ungraded
+        elif is_graded:
             self._findings.against_zero[key, self._part] = Doubt(
                 Question.WHO,
                 f"{listing.lines.path} shows a submission that was graded under another name",
                 "name the members of its team with --teams",
             )
         else:
-            self._findings.doubt([key], self._part, ungraded_work(listing, "a submission that has not been graded"))
+            self._findings.doubt([key], self._part, ungraded)
 
     def _add_strays(self, listing: Listing, strays: Sequence[LateLine], lines_by_author: _LinesByAuthor) -> None:
         """Handles the lines that name nobody. A late one may be meant for an author who has no line."""

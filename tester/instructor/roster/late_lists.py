@@ -11,12 +11,15 @@ from dataclasses import replace
 from pathlib import Path
 from typing import NamedTuple
 
+from msgspec import structs
+
 from tester.course.settings.course_file import Course
 from tester.course.settings.course_rules import Rules
 from tester.instructor.course_folder.course_defaults import late_list_of
 from tester.instructor.roster.downloads.late_list import LateList, is_worksheet_with_times, parse_late_list
 from tester.instructor.roster.saved_lists import SavedList, followed_path, newer_reading, read_list, replaces
 from tester.instructor.roster.semester_records import SemesterRecords
+from tester.parts import PARTS
 
 _OPTION = "--submitted"
 
@@ -29,6 +32,7 @@ class Listing(NamedTuple):
         is_new: whether this command is the first to read this version.
         is_given: whether this command grades submissions with this list.
         is_of_course: whether the course file names the list, or it is at the default path.
+        may_be_reused: whether the file has changed since it was given, perhaps for another part. It is not stored.
     """
 
     name: str
@@ -37,6 +41,7 @@ class Listing(NamedTuple):
     is_new: bool
     is_given: bool
     is_of_course: bool
+    may_be_reused: bool = False
 
 
 class LateLists:
@@ -58,11 +63,12 @@ class LateLists:
     def give(self, path: Path, parts: Collection[str]) -> None:
         """Adds the list that a command was given for `parts`. Raises `UsageError` if it cannot be read."""
         name = self.name_of(path)
-        for part, saved_by_name in self._records.late_lists.items():
-            # The file has been overwritten for the next part, so the earlier part keeps its last reading.
-            if part not in parts and name in saved_by_name:
-                saved_by_name[name].place = ""
-        for part in parts:
+        saved_by_part = {part: own[name] for part, own in self._records.late_lists.items() if name in own}
+        given_in = {saved_by_part[part].grading for part in parts if part in saved_by_part}
+        together = [part for part, saved in saved_by_part.items() if saved.place and saved.grading in given_in]
+        for part in saved_by_part.keys() - {*parts, *together}:
+            saved_by_part[part].place = ""  # the file has been overwritten for the next part
+        for part in dict.fromkeys([*parts, *together]):
             self._given.add((part, name))
             last = self._records.late_lists.get(part, {}).get(name)
             if last and name == self._name_in_course(part) and not path.exists():
@@ -98,10 +104,14 @@ class LateLists:
     def _read_part(self, part: str) -> list[Listing]:
         saved_by_name = self._records.late_lists.setdefault(part, {})
         name_in_course = self._name_in_course(part)
+        reused = {}
         for name in filter(None, dict.fromkeys([*saved_by_name, name_in_course])):
             last = saved_by_name.get(name)
             copies = [followed_path(last), self._of_course[part] if name == name_in_course else None]
-            if reading := newer_reading(last, copies, _OPTION):
+            reading = newer_reading(last, copies, _OPTION)
+            if reading and last and reading.content != last.content and self._may_be_reused(part, name, reading):
+                reused[name] = structs.replace(last, content=reading.content, saved_at=reading.saved_at)
+            elif reading:
                 self._keep(part, name, reading)
         listings = [
             Listing(
@@ -111,14 +121,22 @@ class LateLists:
                 is_new=(part, name) in self._new,
                 is_given=(part, name) in self._given,
                 is_of_course=name == name_in_course,
+                may_be_reused=name in reused,
             )
-            for name, saved in saved_by_name.items()
+            for name, saved in (saved_by_name | reused).items()
         ]
         for listing in listings:
             _note_times(listing)
             if listing.is_given and not listing.is_of_course:
                 _put_first(listing, listings)
         return sorted(listings, key=lambda listing: -listing.saved.rank)
+
+    def _may_be_reused(self, part: str, name: str, reading: SavedList) -> bool:
+        """Whether the list `name` of `part` may have been overwritten for a part that is due, and not graded yet."""
+        if name == self._name_in_course(part) or part in name.upper():
+            return False
+        ungraded = (other for other in self._course.parts or PARTS if other not in self._rules.parts)
+        return any(due is None or due.timestamp() < reading.saved_at for due in map(self._course.due_of, ungraded))
 
     def _keep(self, part: str, name: str, reading: SavedList) -> None:
         saved_by_name = self._records.late_lists.setdefault(part, {})

@@ -7,19 +7,34 @@ from tester.course.grading.allowances import Allowance
 from tester.course.grading.doubts import Doubt, Question
 from tester.course.settings.arrival import ROUNDING_S
 from tester.course.settings.course_rules import Rules
-from tester.course.settings.days_late import days_between, depends_on_zone
+from tester.course.settings.days_late import days_between, depends_on_zone, time_after
 from tester.course.submission.submission import Submission
 from tester.instructor.roster.downloads.late_list import NO_ZONE
 
 
 def doubts_about_lateness(work: Submission, grant: Allowance, rules: Rules, part: str) -> list[Doubt]:
     """`grant` has the exceptions of the student for whom `work` counts."""
-    if not rules.late_of(part).percent_per_day:
-        return []
-    doubts = [_about_extensions(work, grant, rules.due_at(part))]
-    if due := rules.due.get(part):
-        doubts.append(_about_days(work, due) if work.arrival.at is None else _about_time(work, due, rules))
+    doubts = [_about_commit(work, grant, rules, part)]
+    if rules.late_of(part).percent_per_day:
+        doubts.append(_about_extensions(work, grant, rules.due_at(part)))
+        if due := rules.due.get(part):
+            doubts.append(_about_days(work, due) if work.arrival.at is None else _about_time(work, due, rules))
     return [doubt for doubt in doubts if doubt]
+
+
+def _about_commit(work: Submission, grant: Allowance, rules: Rules, part: str) -> Doubt | None:
+    """Returns a doubt if the commit was chosen by an earlier deadline than the student has now."""
+    due = rules.due_at(part)
+    if not work.receipt.cut_off or due is None:
+        return None
+    deadline = max(due, grant.until or time_after(due, grant.extension, rules.timezone))
+    if deadline + rules.late_of(part).grace_hours * 3600 <= work.receipt.cut_off + ROUNDING_S:
+        return None
+    return Doubt(
+        Question.DEADLINE,
+        "the graded commit was chosen by an earlier deadline than the one that applies now",
+        f"fetch the repository after the new deadline, and grade {part} again, on its own",
+    )
 
 
 def _about_days(work: Submission, due: datetime.datetime) -> Doubt | None:

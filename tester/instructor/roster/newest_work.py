@@ -21,6 +21,11 @@ _UNORDERED = Doubt(
     "different submissions have been graded, and nothing shows that the last of them is the newest",
     "download the submissions again, and grade them",
 )
+_RESET = Doubt(
+    Question.WHICH_WORK,
+    "the repository is now at an earlier commit than the one that was graded before",
+    "fetch the repository again, and grade it on its own",
+)
 
 
 def newest(hand_ins: Sequence[Work]) -> Work:
@@ -38,6 +43,10 @@ def doubt_about_order(hand_ins: Sequence[Work]) -> Doubt | None:
     for rival in (work.receipt for work in candidates if work is not winner):
         if rival.last_saved > winner.receipt.last_saved or rival.last_grading == winner.receipt.last_grading:
             return _UNORDERED
+    last, counted = last_graded(hand_ins).receipt, winner.receipt
+    is_passed_over = last.last_grading > counted.last_grading and not counted.chosen_in
+    if is_passed_over and last.is_timed_by_commit and last.last_saved >= counted.last_saved:
+        return _RESET
     return None
 
 

@@ -102,7 +102,9 @@ class Delivery:
             upload.receipt, first_grading=grading, last_grading=grading, chosen_in=grading, last_saved=hand_in.saved.at
         )
         # It may also be a new submission that the student has sent by mail.
-        receipt = structs.replace(receipt, submitted_by=_submitted_by(hand_in))
+        receipt = structs.replace(receipt, submitted_by=_submitted_by(hand_in), cut_off=0.0)
+        if isinstance(upload, Submission):
+            receipt = structs.replace(receipt, repairs=upload.origin)
         return _in_place_of(upload, hand_in, receipt)
 
     def _seen_again(self, hand_in: HandIn, known: Work, *, is_chosen: bool) -> Work:
@@ -121,13 +123,14 @@ class Delivery:
         """Returns `work` with the time of its commit, or with the name of the list that is to give its time."""
         if self.is_timed_by_commit and hand_in.committed_at is not None:
             receipt = structs.replace(work.receipt, is_untimed=False, is_timed_by_commit=True, late_list="")
+            receipt = structs.replace(receipt, cut_off=hand_in.cut_off)
             return replace(work, arrival=Arrival(hand_in.committed_at), days_late=0.0, receipt=receipt)
         is_repair = work.receipt.chosen_in == self.records.gradings and not hand_in.owners
         if not self.late_list or (is_repair and not work.receipt.is_untimed and not work.receipt.is_timed_by_commit):
             return work
         receipt = structs.replace(work.receipt, late_list=self.late_list)
         if receipt.is_timed_by_commit:
-            receipt = structs.replace(receipt, is_timed_by_commit=False, is_untimed=True)
+            receipt = structs.replace(receipt, is_timed_by_commit=False, is_untimed=True, cut_off=0.0)
             return replace(work, arrival=Arrival(), receipt=receipt)
         return replace(work, receipt=receipt)
 
@@ -197,7 +200,9 @@ def discard_others(records: SemesterRecords, download: Mapping[str, HandIn], par
 
 def discard_authors(records: SemesterRecords, kept: Collection[str], part: str) -> None:
     """Deletes the work in `part` of all authors but those with the roster keys `kept`."""
-    _drop_authors(records, [key for key in records.work if key not in kept], [part])
+    keys = [key for key in records.work if key not in kept]
+    records.withdrawn.setdefault(part, set()).update(key for key in keys if part in records.work[key])
+    _drop_authors(records, keys, [part])
 
 
 def _drop_authors(records: SemesterRecords, keys: Collection[str], parts: Collection[str]) -> None:
@@ -219,12 +224,14 @@ def _needed_without_work(roster: Roster) -> set[str]:
 
 
 def _drop_copies_of_teams_work(records: SemesterRecords, download: Mapping[str, HandIn], part: str) -> None:
-    """Drops the work that is stored for somebody else under the name of a team's file in `download`.
+    """Drops the work that is stored for somebody else under the name of a file in `download`.
 
-    The file may have been taken for one student's. A grading of format 2 has a copy for each member.
+    A team's file may have been taken for one student's, and a student may have been removed from a group's submission.
+    A grading of format 2 has a copy for each member.
     """
     teams = records.roster.teams.get(part, ())
     files = {download[team.author].handed_in for team in teams if team.author in download}
+    files.update(hand_in.handed_in for hand_in in download.values() if hand_in.owners)
     holders = [key for key, by_part in records.work.items() if part in by_part and by_part[part].handed_in in files]
     for key in holders:
         if key not in download:

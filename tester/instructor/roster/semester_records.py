@@ -67,6 +67,7 @@ class SemesterRecords:
         exceptions_list: the last reading of the exceptions.
         exceptions: what that list grants. A grading of format 3 has only this.
         downloads: when the course's folder of submissions for a part had been saved, when it was last read.
+        withdrawn: the authors whose work `--only` has discarded, by part.
         unplaced: the files whose author is unclear, by part and then by the file's name.
         replaced: the fingerprints of the uploads that were repaired in a grading of format 3, which kept no others.
         scales: the rules that convert points into gradebook grades. Invariant: a part is in at most one scale.
@@ -82,6 +83,7 @@ class SemesterRecords:
     exceptions_list: SavedList | None = None
     exceptions: Exceptions = field(default_factory=dict)
     downloads: dict[str, float] = field(default_factory=dict)
+    withdrawn: dict[str, set[str]] = field(default_factory=dict)
     unplaced: dict[str, dict[str, Unplaced]] = field(default_factory=dict)
     shown: dict[str, dict[str, Shown]] = field(default_factory=dict)
     dates: dict[str, list[float]] = field(default_factory=dict)

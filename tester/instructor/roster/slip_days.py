@@ -128,7 +128,7 @@ def _used(scores: _Scores, rules: Rules) -> dict[tuple[str, str], int]:
     for key, score in scores.items():
         paid: dict[object, int] = {}
         for part in (part for part in score.parts if part.submission.digest):
-            together = part.submission.digest, rules.due.get(part.part), part.submission.days_late
+            together = part.submission.origin, rules.due.get(part.part), part.submission.days_late
             used[key, part.part] = max(0, part.allowed.slip_days - paid.get(together, 0))
             paid[together] = paid.get(together, 0) + used[key, part.part]
     return used

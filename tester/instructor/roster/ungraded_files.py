@@ -48,14 +48,14 @@ def find_ungraded_files(matcher: Matcher, download: Path, findings: Findings) ->
 
 def _files_in(download: Path, part: str) -> list[HandIn]:
     try:
-        hand_ins = take_all([str(download)], parts=[part])
+        return take_all([str(download)], parts=[part])
     except UsageError:  # it has been emptied
         return []
-    # A repository may rightly have been graded at an earlier commit.
-    return [hand_in for hand_in in hand_ins if hand_in.committed_at is None]
 
 
 def _is_graded_or_older(hand_in: HandIn, records: SemesterRecords, key: str, part: str) -> bool:
     hand_ins = records.hand_ins_of(key, part)
+    if hand_in.committed_at is not None:  # a repository may rightly have been graded at an earlier commit
+        return bool(hand_ins)
     is_older = any(work.receipt.last_saved >= hand_in.saved.at for work in hand_ins)
     return is_older or stored_as(hand_in, hand_ins) is not None or was_repaired(hand_in, records, key, part)

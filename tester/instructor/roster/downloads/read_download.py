@@ -136,6 +136,9 @@ def _take_argument(argument: str, parts: Collection[str], until: Deadlines) -> I
     time_of = cache(saved)
     for submission in hand_ins:
         hand_in = _with_upload_hash(_with_owners(submission, place.name, owners), path)
+        if hand_in.committed_at is not None:
+            cut_off = None if rev else until(hand_in.handed_in)
+            hand_in = replace(hand_in, cut_off=cut_off or 0.0, is_pinned=bool(rev or cut_off))
         yield replace(hand_in, saved=time_of(_place_of(hand_in, path)))
 
 

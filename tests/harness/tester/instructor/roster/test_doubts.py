@@ -13,7 +13,8 @@ from pathlib import Path
 import pytest
 
 from labrpc.errors import UsageError
-from tests.harness.tester.instructor.roster.quick_commands import PARTIAL, File, QuickCourse, withheld
+from tester.instructor.platforms.owner import Owner
+from tests.harness.tester.instructor.roster.quick_commands import FULL, PARTIAL, File, QuickCourse, withheld
 
 pytestmark = pytest.mark.slow
 
@@ -69,6 +70,7 @@ def test_the_lists_may_keep_a_student_who_has_left(course):
     late_list = "name,days_late\nAnn,2\nAnna,1\n"
     course.write("exceptions.csv", "name,part,adjustment,reason\nAnna,2A,5,a talk")
     course.grade("2A", [File("Ann"), File("Anna"), File("Bo")], submitted=late_list)
+    uploaded(course, "2A", "Ann", "Anna", "Bo")
 
     said = course.grade("2A", [File("Ann"), File("Bo")], submitted=late_list, only=True)
 
@@ -120,3 +122,69 @@ def test_a_clone_with_an_old_course_file_is_refused_until_it_has_pulled(course, 
     stale.grade("2A", [File("Ann")], out=course.folder / "grades")
 
     assert course.totals() == {"Ann": 80}
+
+
+def test_misspelt_points_by_hand_withhold_the_student_who_is_meant(course):
+    course.grade("2A", [File("Ann Ames")])
+    course.write("exceptions.csv", "name,part,points,reason\nEve Eats,2A,80,an oral exam")
+    everybody = "Ann Ames", "Eve East"
+    assert uploaded(course, "2A", *everybody, missing_as_zero=True) == {"Ann Ames": "100"}
+
+    course.write("exceptions.csv", "name,part,points,reason\nEve East,2A,80,an oral exam")
+
+    assert uploaded(course, "2A", *everybody, missing_as_zero=True) == {"Ann Ames": "100", "Eve East": "80"}
+
+
+@pytest.mark.parametrize(("part", "grades"), [("2A", {"Ann": "100", "Bo": "80"}), ("2B", {"Ann": "70", "Bo": "100"})])
+def test_an_overwritten_list_belongs_to_the_part_that_is_graded_with_it(course, part, grades):
+    files = [File("Ann"), File("Bo"), File("Cid")]
+    course.grade("2A", files, submitted="name,days_late\nAnn,3")
+    save_again(course.folder / "submitted.csv", "name,days_late\nBo,2")
+    assert uploaded(course, "2A", "Ann", "Bo", "Cid") == {"Cid": "100"}
+
+    course.grade(part, files, submitted=course.folder / "submitted.csv")
+
+    assert uploaded(course, "2A", "Ann", "Bo") == grades
+
+
+def test_a_list_for_the_next_single_student_does_not_make_the_first_one_punctual(course):
+    course.grade("2A", [File("Ann")], "", submitted="name,days_late\nAnn,3")
+    said = course.grade("2A", [File("Bo")], "", submitted="name,days_late\nBo,2")
+    assert ([*withheld(said)], course.totals()) == (["Ann"], {"Bo": 80})
+
+    course.grade("2A", [File("Ann")], "", submitted=course.write("ann.csv", "name,days_late\nAnn,3"))
+
+    assert course.totals() == {"Ann": 70, "Bo": 80}
+
+
+def test_parts_that_were_handed_in_together_keep_their_common_slip_days_and_list(course):
+    course.write("course.toml", SLIP_DAYS)
+    files = [File("Ann"), File("Bo")]
+    course.grade("2A,2B", files, submitted="name,days_late\nAnn,2")
+    course.grade("2B", [File("Ann", version=1)], "")
+
+    course.grade("2B", files, submitted="name,days_late\nAnn,2\nBo,4")
+
+    assert course.totals() == {"Ann": 200, "Bo": 160}
+
+
+def test_gradescope_may_remove_a_member_and_activate_an_earlier_submission(course):
+    def submission(number: int, *names: str) -> File:
+        owners = tuple(Owner(name, "Gradescope", f"{name}@example.edu") for name in names)
+        return File(f"submission_{number}", PARTIAL if number == 2 else FULL, number, owners)
+
+    def export(ann: int, dee: str = "3,2025-05-01 12:00 +0000,00:00:00") -> str:
+        return (
+            "First Name,Last Name,SID,Email,Submission ID,Submission Time,Lateness (H:M:S)\n"
+            f"Ann,,,Ann@example.edu,{ann},2025-05-0{ann} 12:00 +0000,00:00:00\n"
+            f"Bo,,,Bo@example.edu,3,2025-05-01 12:00 +0000,00:00:00\nDee,,,Dee@example.edu,{dee}\n"
+        )
+
+    course.write("course.toml", "runs = 1\ndue = 2025-05-03T12:00:00Z\n[late]\npercent_per_day = 10")
+    course.grade("2A", [submission(2, "Ann"), submission(3, "Bo", "Dee")], submitted=export(2))
+    said = course.grade("2A", [submission(1, "Ann"), submission(3, "Bo")], submitted=export(1, ",,"))
+    assert ([*withheld(said)], course.totals()) == (["Ann"], {"Bo": 100})
+
+    course.grade("2A", [submission(1, "Ann")], "")
+
+    assert course.totals() == {"Ann": 100, "Bo": 100}

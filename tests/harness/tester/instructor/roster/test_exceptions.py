@@ -187,8 +187,6 @@ def test_a_line_names_a_team_or_one_member_where_moodle_has_a_folder_for_each(tm
 @pytest.mark.parametrize(
     ("lines", "error"),
     [
-        ("ann,2A,,,3,\n", "need a reason"),
-        ("ann,2A,,51,,why\n", "contains 51, expected 0 to 50"),
         ("ann,2A,,,nan,why\n", "expected a number"),
         ("ann,2X,1,,,\n", "the part is '2X'"),
         ("ann,,1,,,\n", "the part is ''"),
@@ -198,6 +196,12 @@ def test_a_line_names_a_team_or_one_member_where_moodle_has_a_folder_for_each(tm
 def test_an_invalid_line_stops_the_grading(tmp_path, course, lines, error):
     with pytest.raises(UsageError, match=error):
         exceptions(tmp_path, course, lines)
+
+
+@pytest.mark.parametrize(("line", "said"), [("ann,2A,,,3,", "need a reason"), ("ann,2A,,51,,why", "expected 0 to 50")])
+def test_wrong_points_by_hand_put_only_that_grade_in_doubt(tmp_path, course, line, said):
+    found, [doubt] = exceptions(tmp_path, course, f"{line}\nbob,2A,1,,,\n")
+    assert ([*found], said in doubt) == (["bob"], True)
 
 
 def test_two_extensions_for_one_part_put_its_grade_in_doubt(tmp_path, course):

@@ -127,12 +127,12 @@ def test_work_whose_lateness_is_unknown_does_not_count_as_on_time(course, file, 
 @pytest.mark.parametrize("listed", ["2", "2025-05-03 18:00"])
 @pytest.mark.parametrize("granted", ["2", "2025-05-03 18:00"])
 def test_an_extension_in_the_list_and_in_the_exceptions_withholds_the_grade(course, listed, granted):
-    late_list = f"name,days_late,extension\nAnn,4,{listed}"
+    late_list = course.write("late-2A.csv", f"name,days_late,extension\nAnn,4,{listed}")
     course.grade("2A", [ANN], submitted=late_list)
     course.write("exceptions.csv", f"name,part,extension\nAnn,2A,{granted}")
     for said in (course.grade("2A", [ANN], submitted=late_list), course.upload("2A", BOOK).left_out):
         assert "both the exceptions and the list of late work" in withheld(said)["Ann"]
-    course.write("submitted.csv", "name,days_late\nAnn,4")
+    late_list.write_text("name,days_late\nAnn,4")
     course.upload("2A", BOOK)
     assert course.totals() == {"Ann": 80}
 
