@@ -15,7 +15,7 @@ from tester.course.settings.course_file import Course, load_course
 from tester.course.settings.course_rules import Rules
 from tester.instructor.gradebook.grade_sheet import GradeSheet
 from tester.instructor.gradebook.systems.gradebook import Gradebook
-from tester.instructor.results.write_results import update
+from tester.instructor.results.write_results import is_shown, write, write_roster
 from tester.instructor.roster.changed_tests import outdated_work
 from tester.instructor.roster.changes import changes
 from tester.instructor.roster.downloads.students_in_list import identity_in, name_in
@@ -120,13 +120,18 @@ class Results:
     def save(self, points: Points, scale: Scale) -> None:
         """Saves the facts, the rules and `scale`. Rewrites the result files if they are now out of date."""
         records = self._records
-        records.set_scale(scale)
+        if scale not in records.scales:
+            records.set_scale(scale)
+            points = derive(records, self.rules, self._store.outcomes, self.findings)
         with self._store.transaction():
             records.save(self._store)
             self._file.save(self._store, self.course)
             self._store.set_fact("course", json.dumps(self.rules.as_json()))
         self.notes += changes(records, points, ())
-        update(self._store, self.rules, self._out, self._note_edit, self.findings)
+        if is_shown(self._store, records, self.rules, points):
+            write_roster(records, points, self._out, self._note_edit)
+        else:
+            write(self._store, self.rules, self._out, self._note_edit, findings=self.findings)
         records.save(self._store)  # only now have the new points been shown
 
     def _note_edit(self, file: Path, copy: Path) -> None:

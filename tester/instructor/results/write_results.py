@@ -118,13 +118,13 @@ def write(
     return points
 
 
-def update(store: Store, rules: Rules, out: Path, on_kept: Callable[[Path, Path], object], findings: Findings) -> None:
-    """Like `write`, but writes only students.csv if the other files already show these results."""
-    records = SemesterRecords.load(store)
-    points = derive(records, rules, store.outcomes, findings)
-    if store.fact(_SHOWN) != _fingerprint(records, rules, points):
-        write(store, rules, out, on_kept, findings=findings)
-        return
+def is_shown(store: Store, records: SemesterRecords, rules: Rules, points: Points) -> bool:
+    """Whether the result files, apart from students.csv, already show `points`."""
+    return store.fact(_SHOWN) == _fingerprint(records, rules, points)
+
+
+def write_roster(records: SemesterRecords, points: Points, out: Path, on_kept: Callable[[Path, Path], object]) -> None:
+    """Like `write`, but writes only students.csv."""
     with ResultsWriter(out, on_kept) as tree:
         tree.write(_ROSTER, roster_csv(records, points))
         tree.keep_others()

@@ -171,7 +171,8 @@ class _LineSorter:
             return line.listed_time or ("" if listing.lines.is_whole_class else line.days)
 
         own_times = {time_in(line) for line in lines if line.is_about_own_work and line.has_work}
-        if not own_times:
+        is_listed_without_work = listing.lines.is_whole_class and any(line.is_about_own_work for line in lines)
+        if not own_times and not is_listed_without_work:
             return lines
         others = [line for line in lines if line.has_work and time_in(line) not in own_times]
         if others:

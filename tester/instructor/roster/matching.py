@@ -20,6 +20,7 @@ import re
 from collections import Counter, defaultdict
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
+from typing import NamedTuple
 
 from labrpc.errors import UsageError
 from tester.course.grading.doubts import Doubt, Question
@@ -49,6 +50,16 @@ class Unclear(UsageError):
         super().__init__(str(self.doubt))
 
 
+class _Index(NamedTuple):
+    """The roster as a `Matcher` searches it. `members` are the keys of the students who are in a team."""
+
+    members: set[str]
+    titles: Mapping[str, str]
+    by_title: dict[str, Student]
+    by_spelling: dict[Spelling, set[Student]]
+    by_mark: dict[Id, set[Student]]
+
+
 class Matcher:
     """Matches file names and rows of lists with the students in `records.roster`. Warnings are collected in `notes`.
 
@@ -66,27 +77,27 @@ class Matcher:
         self.names = names or {}
         self.notes: list[str] = []
         self.unclear: dict[Identity, Unclear] = {}
-        self.refresh()
 
     def refresh(self) -> None:
-        """Rebuilds the indexes. Call it after other code has changed the roster."""
-        roster = self.records.roster
-        self._members = {key for part in self.parts for key in roster.teams_in(part)}
-        self._titles = roster.titles()
-        handles = roster.handles()
-        people = [student for student in roster.students.values() if not student.is_team]
-        self._by_title = {self._titles[student.key]: student for student in people}
-        self._by_title |= {handles[student.key]: student for student in people}
-        self._by_spelling: dict[Spelling, set[Student]] = defaultdict(set)
-        self._by_mark: dict[Id, set[Student]] = defaultdict(set)
-        for student in people:
-            self._index(student, {self._titles[student.key], handles[student.key], *student.names})
+        """Discards the index. Call it after other code has changed the roster."""
+        self.__dict__.pop("_index", None)
 
-    def _index(self, student: Student, names: Iterable[str]) -> None:
-        for spelling in spellings(names, student.id_values, student.files):
-            self._by_spelling[spelling].add(student)
-        for mark in self._marks_of(student):
-            self._by_mark[_comparable(mark)].add(student)
+    @functools.cached_property
+    def _index(self) -> _Index:
+        roster = self.records.roster
+        members = {key for part in self.parts for key in roster.teams_in(part)}
+        titles, handles = roster.titles(), roster.handles()
+        people = [student for student in roster.students.values() if not student.is_team]
+        by_title = {titles[student.key]: student for student in people}
+        by_title |= {handles[student.key]: student for student in people}
+        index = _Index(members, titles, by_title, defaultdict(set), defaultdict(set))
+        for student in people:
+            names = {titles[student.key], handles[student.key], *student.names}
+            for spelling in spellings(names, student.id_values, student.files):
+                index.by_spelling[spelling].add(student)
+            for mark in self._marks_of(student):
+                index.by_mark[_comparable(mark)].add(student)
+        return index
 
     def record(
         self, identities: Sequence[Identity], *, enrols: bool, among: Collection[str] = ()
@@ -148,19 +159,19 @@ class Matcher:
 
         If the name fits several students, the students in `holders` are preferred.
         """
-        if name in self._by_title and self._by_title[name].key in self.records.roster.students:
-            return self._by_title[name]
+        if name in self._index.by_title and self._index.by_title[name].key in self.records.roster.students:
+            return self._index.by_title[name]
         identity = Identity(name, "--names", (name,))
         found = self._closest(identity, lambda student: not student.is_named)
         return self._one(found.intersection(holders) or found, identity)
 
     def rename(self, student: Student, name: str) -> Student:
         """Gives `student` the `name` that the `--names` file assigns. Later downloads do not change that name."""
-        if self._by_title.get(student.name) is student:
-            del self._by_title[student.name]
+        if self._index.by_title.get(student.name) is student:
+            del self._index.by_title[student.name]
         student.name = readable(name)
         student.is_named = True
-        self._by_title[name] = student
+        self._index.by_title[name] = student
         student.learn(Identity(name, names=(student.name,)), ())
         return student
 
@@ -168,8 +179,8 @@ class Matcher:
         """Stores the `ids` that the `--names` file gives for each name, if that student is in the roster by now."""
         self.refresh()
         for name, own in ids.items():
-            if (student := self._by_title.get(readable(name))) is not None:
-                free = (mark for mark in own if not self._by_mark.get(_comparable(mark)))
+            if (student := self._index.by_title.get(readable(name))) is not None:
+                free = (mark for mark in own if not self._index.by_mark.get(_comparable(mark)))
                 student.learn(Identity(name, ids=tuple(free)), ())
 
     def _match_remaining(
@@ -296,13 +307,13 @@ class Matcher:
         """Returns the students who share an id, or Moodle's participant number, with `identity`."""
         found = set()
         for mark in identity.marks:
-            for student in filter(self._is_in_roster, self._by_mark.get(_comparable(mark), ())):
+            for student in filter(self._is_in_roster, self._index.by_mark.get(_comparable(mark), ())):
                 if mark in identity.ids or self._is_participant(identity, student):
                     found.add(student)
         return sorted(found, key=lambda student: student.key)
 
     def _is_in_roster(self, student: Student) -> bool:
-        """Whether `student` still exists. Until `refresh` is called, the indexes also contain merged entries."""
+        """Whether `student` still exists. Until `refresh` is called, the index also contains merged entries."""
         return student.key in self.records.roster.students
 
     def _marks_of(self, student: Student) -> list[Id]:
@@ -320,7 +331,7 @@ class Matcher:
         if not names or not words or _is_name_hidden(identity, student, words):
             return True  # there are no names to compare
         words_of_names = map(_words, names)
-        if identity.is_in_a_team or student.key in self._members:  # older Moodles have `Team Blue-Cid Cole_12`
+        if identity.is_in_a_team or student.key in self._index.members:  # older Moodles have `Team Blue-Cid Cole_12`
             return any(own <= words for own in words_of_names)
         return any(own & words for own in words_of_names)
 
@@ -331,7 +342,7 @@ class Matcher:
         counts: Counter[Student] = Counter()
         for spelling in identity.sought:
             if spelling[0] == step:
-                counts.update(filter(self._is_in_roster, self._by_spelling.get(spelling, ())))
+                counts.update(filter(self._is_in_roster, self._index.by_spelling.get(spelling, ())))
         return counts
 
     def _closest(self, identity: Identity, is_eligible: Callable[[Student], bool]) -> set[Student]:
@@ -461,7 +472,7 @@ class Matcher:
         """Returns the ids of `identity` that belong to nobody other than `student`."""
         free = []
         for mark in identity.ids:
-            holders = filter(self._is_in_roster, self._by_mark.get(_comparable(mark), ()))
+            holders = filter(self._is_in_roster, self._index.by_mark.get(_comparable(mark), ()))
             if all(holder is student for holder in holders):
                 free.append(mark)
         return tuple(free)
@@ -502,7 +513,7 @@ class Matcher:
 
     def _title(self, student: Student) -> str:
         """Returns the student's name for a message, with an id or the latest file name to tell namesakes apart."""
-        title = self._titles.get(student.key, student.name)
+        title = self._index.titles.get(student.key, student.name)
         files = [file for file in reversed(student.files) if file != title]
         details = [*student.id_values, *files]
         if details and details[0] not in title:
