@@ -48,7 +48,7 @@ def apply_exceptions(records: SemesterRecords, course_file: Path | None, rules: 
         UsageError: the file cannot be read, or a line is invalid.
     """
     path = exceptions_beside(course_file)
-    records.exceptions_list = newer_reading(records.exceptions_list, [path], "the list") or records.exceptions_list
+    records.exceptions_list = newer_reading(records.exceptions_list, path, "the list") or records.exceptions_list
     if path is None and course_file is not None and records.exceptions:
         unknown.findings.notes.append(
             f"there is no exceptions.csv beside {course_file}, so the exceptions that were last read still apply"

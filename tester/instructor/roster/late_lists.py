@@ -107,8 +107,8 @@ class LateLists:
         reused = {}
         for name in filter(None, dict.fromkeys([*saved_by_name, name_in_course])):
             last = saved_by_name.get(name)
-            copies = [followed_path(last), self._of_course[part] if name == name_in_course else None]
-            reading = newer_reading(last, copies, _OPTION)
+            path = self._of_course[part] if name == name_in_course else followed_path(last)
+            reading = newer_reading(last, path, _OPTION)
             if reading and last and reading.content != last.content and self._may_be_reused(part, name, reading):
                 reused[name] = structs.replace(last, content=reading.content, saved_at=reading.saved_at)
             elif reading:

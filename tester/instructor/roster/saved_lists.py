@@ -4,7 +4,6 @@ A list that has been deleted still applies. So does one of which this clone of t
 """
 
 import time
-from collections.abc import Iterable
 from pathlib import Path
 
 import msgspec
@@ -45,11 +44,12 @@ def read_list(path: Path, option: str) -> SavedList:
         return SavedList(str(path.resolve()), content, path.stat().st_mtime)
 
 
-def newer_reading(last: SavedList | None, copies: Iterable[Path | None], option: str) -> SavedList | None:
-    """Returns the reading that replaces `last`, or None if there is none. `copies` are the list's possible paths."""
-    readings = [read_list(path, option) for path in dict.fromkeys(copies) if path and path.is_file()]
-    newer = (reading for reading in readings if replaces(reading, last))
-    return max(newer, key=lambda reading: reading.saved_at, default=None)
+def newer_reading(last: SavedList | None, path: Path | None, option: str) -> SavedList | None:
+    """Returns the list at `path` if that file exists and replaces `last`."""
+    if path is None or not path.is_file():
+        return None
+    reading = read_list(path, option)
+    return reading if replaces(reading, last) else None
 
 
 def replaces(reading: SavedList, last: SavedList | None) -> bool:
