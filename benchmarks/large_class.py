@@ -22,7 +22,7 @@ from tests.harness.tester.instructor.roster.course_systems import Assignment, Ca
 from tests.harness.tester.instructor.roster.plain_term import DAY
 from tests.harness.tester.instructor.roster.quick_commands import FULL, PARTIAL, QuickCourse, stand_ins
 
-SIZES = 200, 2000
+SIZES = 100, 1000
 GRADED = [*PARTS][:14]
 SYSTEM = Canvas()
 REPETITIONS = 3

@@ -143,7 +143,8 @@ def _fingerprint(records: SemesterRecords, rules: Rules, points: Points) -> str:
     ]
     times = [(part.deadline, part.submitted_at, part.team) for score in points.scores.values() for part in score.parts]
     refusals = [(refusal.name, refusal.original, refusal.reason) for refusal in points.refusals]
-    shown = rules.as_json(), rows, parts, times, refusals, missing_students(records, points)
+    of_parts = rules.as_json() | {"late": None}  # that key is only the default for parts that are not graded yet
+    shown = of_parts, rows, parts, times, refusals, missing_students(records, points)
     return hashlib.sha256(ascii(msgspec.to_builtins(shown, order="deterministic")).encode()).hexdigest()
 
 
