@@ -138,12 +138,12 @@ def _doubts_by_row(
             if entry is None and student.is_team:
                 continue  # its members have the rows
             doubts = [*findings.doubts.get((key, part), ()), about_teams.get(key)]
-            if entry is None:  # work that a teammate may have handed in would be the team's
-                of_teammates = (
-                    doubt for other in teammates.get(key, ()) for doubt in findings.doubts.get((other, part), ())
-                )
-                doubts += (doubt for doubt in of_teammates if doubt.question is Question.UNGRADED_WORK)
-            elif entry.row == key:
+            # A teammate's ungraded work may be the team's, or may be what the teammate's line in a list is about.
+            if entry is None:
+                doubts += _about_ungraded_work(findings, teammates.get(key, ()), part)
+            elif entry.team is not None:
+                doubts += _about_ungraded_work(findings, entry.team.members, part)
+            if entry is not None and entry.row == key:
                 doubts += findings.doubts.get((entry.author, part), ())
                 doubts += _about_work(records, entry, grant, rules, part)
             is_set = grant.points is not None
@@ -151,6 +151,11 @@ def _doubts_by_row(
                 row = key if entry is None or is_set else entry.row
                 doubts_by_row[row][part] = tuple(dict.fromkeys([*doubts_by_row[row].get(part, ()), *kept]))
     return doubts_by_row
+
+
+def _about_ungraded_work(findings: Findings, keys: Sequence[str], part: str) -> Iterator[Doubt]:
+    doubts = (doubt for key in keys for doubt in findings.doubts.get((key, part), ()))
+    return (doubt for doubt in doubts if doubt.question is Question.UNGRADED_WORK)
 
 
 def _about_work(
