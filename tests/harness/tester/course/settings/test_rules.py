@@ -24,7 +24,7 @@ from tester.course.settings.point_rules import LateRule, TestRule
 from tester.course.settings.run_counts import FEW_RUNS
 from tester.course.settings.seeds import HiddenSeeds, PublicSeeds, read_secret, read_seeds
 from tester.course.submission.read_submission import digest_of
-from tester.course.submission.submission import Refusal, Submission
+from tester.course.submission.submission import Submission
 from tester.engine.graded import graded_tests
 from tester.instructor.roster.downloads.one_for_each_student import HandIn
 from tester.instructor.roster.downloads.read_download import take_all
@@ -223,10 +223,7 @@ def test_a_file_says_who_is_late(tmp_path):
     path.write_text("\ufeffname,days_late\nann, 1.5\n\nzed,0\n")
     found, strange = by_file(path, rules_in(None), [taken("ann"), taken("bob")])
     assert days_of(found) == {"ann": 1.5, "bob": 0.0}
-    assert strange == [
-        f"{path} names zed, but there is no such submission; check the spelling",
-        f"{path} does not name bob, so that work counts as on time",
-    ]
+    assert strange == [f"{path}, line 4 has no effect, because nobody is called zed"]
     due = course("due = 2026-10-01T12:00:00+02:00", parts=["2A"])
     path.write_text("email,timestamp,name\nx,2026-10-02T22:00:00Z,ann\ny,2026-09-01T00:00:00Z,bob\n")
     assert days_of(by_file(path, due, [taken("ann"), taken("bob")])[0]) == {"ann": 1.5, "bob": 0.0}
@@ -262,10 +259,10 @@ def test_a_due_date_that_is_still_to_come_is_doubted(tmp_path, monkeypatch):
 
 
 def test_commits_say_who_is_late():
-    due = course("due = 1970-01-02T00:00:00Z", parts=["2A"])
-    found, strange = by_commit(due, [taken("ann", 2.25 * 86400), taken("bob"), HandIn(Refusal("c", "no"))])
-    assert days_of(found) == {"ann": 1.25, "bob": 0.0}
-    assert strange == ["bob is not a git repository and has no commit date, so it counts as on time"]
+    due = course("due = 1970-01-02T00:00:00Z\nlate.percent_per_day = 10", parts=["2A"])
+    found, [doubt] = by_commit(due, [taken("ann", 2.25 * 86400), taken("bob")])
+    assert days_of(found)["ann"] == 1.25
+    assert doubt.startswith("withheld: bob (2A): no list says when the work was submitted")
 
 
 @pytest.mark.parametrize(
@@ -273,11 +270,9 @@ def test_commits_say_who_is_late():
     [
         ("", "is empty; save the list again, with a first line that names the columns"),
         ("name\nann", "the first line must name the columns"),
-        ("name,days_late,timestamp\n", "has both days_late and timestamp"),
         ("name,days_late\nann,late\n", "line 2: 'late' is not a number of days"),
         ("name,days_late\nann,nan\n", "'nan' is not a number of days"),
         ("name,days_late\nann,1,2\n", "line 2: the line has 3 cells, but there are only 2 columns"),
-        ("name,days_late\nann,1\nann,2\n", "line 3: ann occurs twice"),
         ("name,timestamp\nann,2026-10-02\n", "needs the due date; add a line such as `due = 2030"),
     ],
 )

@@ -80,8 +80,8 @@ def found(out: str | Path) -> list[object]:
             (each.job, each.status, each.verdict, each.journal_hash, each.virtual_s, store.artefacts(each.job))
             for each in outcomes
         ]
-        work = [replace(each, receipt=Receipt()) for each in (*store.submissions(), *store.refusals())]
-        return [work, facts]
+        submissions = [replace(each, receipt=Receipt()) for each in store.submissions()]
+        return [submissions, [replace(each, receipt=Receipt()) for each in store.refusals()], facts]
 
 
 # ------------------------------------------------------------------ grading
