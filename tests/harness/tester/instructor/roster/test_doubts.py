@@ -188,3 +188,16 @@ def test_gradescope_may_remove_a_member_and_activate_an_earlier_submission(cours
     course.grade("2A", [submission(1, "Ann")], "")
 
     assert course.totals() == {"Ann": 100, "Bo": 100}
+
+
+def test_days_from_an_old_deadline_are_in_doubt_for_new_files_too(course):
+    rules = "runs = 1\npart.2A.due = 2025-05-0{}T12:00:00Z\n[late]\npercent_per_day = 10"
+    course.write("course.toml", rules.format(1))
+    course.grade("2A", [File("Ann")], submitted="name,days_late\nAnn,2")
+    course.write("course.toml", rules.format(2))
+    said = course.grade("2A", [File("Ann", version=1)], submitted="name,days_late\nAnn,2\nBo,0")
+    assert "were counted from 2025-05-01" in withheld(said)["Ann"]
+
+    course.grade("2A", [File("Ann", version=1)], submitted="name,timestamp\nAnn,2025-05-03T12:00:00Z")
+
+    assert course.totals() == {"Ann": 90}
