@@ -113,6 +113,8 @@ class Delivery:
         receipt = structs.replace(receipt, submitted_by=max(receipt.submitted_by, _submitted_by(hand_in)))
         if is_chosen:
             receipt = structs.replace(receipt, chosen_in=grading)
+        elif receipt.repairs and hand_in.among:  # the download shows that the student has handed in these files
+            receipt = structs.replace(receipt, repairs="", is_untimed=True)
         if hand_in.saved.at >= receipt.last_saved:  # an older copy of the download says nothing new
             receipt = structs.replace(receipt, last_saved=hand_in.saved.at)
             if _owner(hand_in).is_late is not None:

@@ -201,3 +201,15 @@ def test_days_from_an_old_deadline_are_in_doubt_for_new_files_too(course):
     course.grade("2A", [File("Ann", version=1)], submitted="name,timestamp\nAnn,2025-05-03T12:00:00Z")
 
     assert course.totals() == {"Ann": 90}
+
+
+def test_files_that_were_taken_for_a_repair_need_their_own_time_once_the_download_has_them(course):
+    late_list = course.write("late-2A.csv", "name,days_late\nAnn,1")
+    os.utime(late_list, (1, 1))
+    course.grade("2A", [File("Ann")], submitted=late_list)
+    course.grade("2A", [File("Ann", version=1)], "")
+    assert [*withheld(course.grade("2A", [File("Ann", version=1)], submitted=late_list))] == ["Ann"]
+
+    save_again(late_list, "name,days_late\nAnn,3")
+
+    assert uploaded(course, "2A", "Ann") == {"Ann": "70"}
