@@ -60,6 +60,7 @@ print(json.dumps(seen))
 
 class Grades:
     def fact(self, name, default=""): return default
+    def set_fact(self, name, value): pass
     def handed_in(self): return [Submission("submission", "d", taken, days_late=late, parts=course.parts)]
     def artefacts(self, job): return {}
     def outcomes(self, digest):
