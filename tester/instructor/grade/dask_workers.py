@@ -24,7 +24,8 @@ import pickle, platform
 try:
     pickle.loads(needed)
 except Exception as error:
-    raise ImportError(f"{platform.node()} has Python {platform.python_version()}, and raises {error!r}") from None
+    machine, version = platform.node(), platform.python_version()
+    raise ImportError(f"{machine} has Python {version}, and raises {error!r}") from None
 """
 """The source of the probe. It is sent as text, because a pickled function needs the same version of Python."""
 
