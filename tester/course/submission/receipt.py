@@ -21,6 +21,8 @@ class Receipt(msgspec.Struct, frozen=True, omit_defaults=True):
         submitted_by: a time by which the instructor had the files, or 0 if none is known.
         cut_off: the deadline by which a repository's commit was chosen, including the grace period, or 0.
         repairs: the digest of the submission that these files are a repair of, or "".
+        place: the absolute path at which the files were last graded, or that of the archive that had them.
+        unused_commit_at: the time of the files' commit, if the stored time is another that no line of a list gives.
     """
 
     first_grading: int = 0
@@ -37,3 +39,5 @@ class Receipt(msgspec.Struct, frozen=True, omit_defaults=True):
     submitted_by: float = 0.0
     cut_off: float = 0.0
     repairs: str = ""
+    place: str = ""
+    unused_commit_at: float | None = None

@@ -7,7 +7,9 @@ from tester.course.grading.doubts import Doubt, Question
 from tester.instructor.gradebook.grade_sheet import Entry, GradeSheet
 from tester.instructor.gradebook.request import GradebookRequest
 from tester.instructor.gradebook.systems.gradebook import Entries, Gradebook, listed_results
+from tester.instructor.roster.downloads.students_in_list import name_in
 from tester.instructor.roster.findings import ANYBODY, Findings
+from tester.instructor.spreadsheets.spreadsheet import SheetRow
 
 _OLD_TESTS = Doubt(
     Question.UNGRADED_WORK,
@@ -21,13 +23,13 @@ class UploadDoubts:
     """The doubts of one upload.
 
     Attributes:
-        of_groups: the doubts that the course system's handling of groups causes, by roster key.
+        of_rows: the doubts that the gradebook's rows or its handling of groups cause, by roster key.
         against_zero: as in `Findings`.
         outdated: (part, digest) for each submission whose tests have changed since it was graded.
     """
 
     parts: Collection[str]
-    of_groups: Mapping[str, Doubt]
+    of_rows: Mapping[str, Doubt]
     against_zero: Mapping[tuple[str, str], Doubt]
     outdated: Collection[tuple[str, str]]
 
@@ -40,7 +42,7 @@ class UploadDoubts:
         for part in (part for part in self.parts if part not in entry.standings):
             if doubt := self.against_zero.get((key, part)) or self.against_zero.get((ANYBODY, part)):
                 return doubt
-        return self.of_groups.get(key)
+        return self.of_rows.get(key)
 
 
 def upload_doubts(
@@ -52,7 +54,21 @@ def upload_doubts(
     outdated: Collection[tuple[str, str]],
 ) -> UploadDoubts:
     against_zero = findings.against_zero | _about_work_without_a_row(book, sheet, entries)
-    return UploadDoubts(sheet.parts, book.doubts_about_groups(sheet, entries, request), against_zero, outdated)
+    of_rows = {**book.doubts_about_groups(sheet, entries, request), **_about_repeated_rows(entries)}
+    return UploadDoubts(sheet.parts, of_rows, against_zero, outdated)
+
+
+def _about_repeated_rows(entries: Entries) -> dict[str, Doubt]:
+    first_rows: dict[str, SheetRow] = {}
+    doubts = {}
+    for row, own in entries:
+        if own and own.standings and (first := first_rows.setdefault(own.student.key, row)) is not row:
+            doubts[own.student.key] = Doubt(
+                Question.WHO,
+                f"{row.where}: {name_in(row)} may be the same student as in {first.where}",
+                "remove the line that does not belong to the submission's author",
+            )
+    return doubts
 
 
 def _about_work_without_a_row(book: Gradebook, sheet: GradeSheet, entries: Entries) -> dict[tuple[str, str], Doubt]:

@@ -21,6 +21,7 @@ from tester.course.grading.allowances import Allowance
 from tester.course.grading.doubts import Doubt, Question
 from tester.course.settings.course_rules import Rules
 from tester.course.settings.rounding import shown
+from tester.instructor.roster.downloads.invalid_line import InvalidLine
 from tester.instructor.roster.downloads.late_list import EXTENSION, extension_in
 from tester.instructor.roster.downloads.students_in_list import TEAM, WHO, name_in
 from tester.instructor.roster.matching import Unclear
@@ -45,7 +46,7 @@ def apply_exceptions(records: SemesterRecords, course_file: Path | None, rules: 
     Doubts and warnings are added to `unknown.findings`. Rows for other parts than those of `rules` are skipped.
 
     Raises:
-        UsageError: the file cannot be read, or a line is invalid.
+        UsageError: the file cannot be read.
     """
     path = exceptions_beside(course_file)
     records.exceptions_list = newer_reading(records.exceptions_list, path, "the list") or records.exceptions_list
@@ -105,8 +106,7 @@ class _ExceptionsReader:
             if not row.first(_EFFECTS):
                 self._findings.notes.append(f"{row.where} has no effect: it has no extension, points or adjustment")
                 continue
-            parts = filter(self._rules.parts.__contains__, _parts_in(row, self._rules))
-            strays += [(row, part) for part in parts if not self._apply(row, part)]
+            strays += [(row, part) for part in self._graded_parts_in(row) if not self._apply(row, part)]
         for row, part in strays:
             people = (key for key, student in self._records.roster.students.items() if not student.is_team)
             keys = dict.fromkeys([*self._counted_in(part), *people])
@@ -120,15 +120,24 @@ class _ExceptionsReader:
         except Unclear as unclear:
             self._findings.doubt((student.key for student in unclear.students), part, unclear.doubt)
             return True
+        try:
+            new = _allowance_in(row, part, self._rules)
+        except InvalidLine as error:
+            self._findings.doubt(keys, part, error.doubt(Question.EXCEPTION))
+            return bool(keys)
         for key in keys:
             before = self._granted.get(key, {}).get(part, Allowance())
-            new = _allowance_in(row, part, self._rules)
-            doubt = _about_points(row, new, part, self._rules) or _granted_twice(row, part, before, new)
-            if doubt := doubt or self._is_for_team(row, key, part, before, new):
+            if doubt := _granted_twice(row, part, before, new) or self._is_for_team(row, key, part, before, new):
                 self._findings.doubt([key], part, doubt)
             else:
                 self._granted.setdefault(key, {})[part] = _combined(before, new)
         return bool(keys)
+
+    def _graded_parts_in(self, row: SheetRow) -> Sequence[str]:
+        try:
+            return [part for part in _parts_in(row, self._rules) if part in self._rules.parts]
+        except InvalidLine:  # it may be meant for any part, and `_apply` raises the doubt
+            return self._rules.parts
 
     def _is_for_team(self, row: SheetRow, key: str, part: str, before: Allowance, new: Allowance) -> Doubt | None:
         """Returns a doubt if the line is for a student who has no row of their own."""
@@ -156,17 +165,29 @@ class _ExceptionsReader:
 def _parts_in(row: SheetRow, rules: Rules) -> list[str]:
     parts = re.findall(r"[^\s,;]+", row.first(_PART).upper())
     if not parts or not set(parts) <= {*PARTS, *rules.parts}:
-        raise UsageError(
-            f"{row.where}: the part is {plain(row.first(_PART))!r}, expected one or more of {', '.join(PARTS)}"
+        raise InvalidLine(
+            row.where, f"the part is {plain(row.first(_PART))!r}, expected one or more of {', '.join(PARTS)}"
         )
     return list(dict.fromkeys(parts))
 
 
 def _allowance_in(row: SheetRow, part: str, rules: Rules) -> Allowance:
+    """Raises `InvalidLine` if any cell of `row` is wrong."""
+    _parts_in(row, rules)
     extension, until = extension_in(row, [part], rules)
     points = _points(row, "points")
     adjustment = _points(row, "adjustment")
     reasons = () if points is None and adjustment is None else (plain(row.first(_REASON)),)
+    if not all(reasons):
+        remedy = "fill in the column `reason`, which the student will see"
+        raise InvalidLine(row.where, "points that you set by hand need a reason", remedy)
+    if points is not None and not 0 <= points <= rules.points_of(part):
+        raise InvalidLine(
+            row.where,
+            f"the column `points` contains {shown(points)}, expected 0 to {shown(rules.points_of(part))} (the maximum "
+            f"for {part})",
+            "to add or deduct points, use the column `adjustment`",
+        )
     return Allowance(extension, 0, points, adjustment or Decimal(0), reasons, until)
 
 
@@ -177,20 +198,6 @@ def _combined(before: Allowance, new: Allowance) -> Allowance:
         points=before.points if new.points is None else new.points,
         adjustment=before.adjustment + new.adjustment,
         reasons=(*before.reasons, *new.reasons),
-    )
-
-
-def _about_points(row: SheetRow, new: Allowance, part: str, rules: Rules) -> Doubt | None:
-    if not all(new.reasons):
-        evidence = f"{row.where}: points that you set by hand need a reason"
-        return Doubt(Question.EXCEPTION, evidence, "fill in the column `reason`, which the student will see")
-    if new.points is None or 0 <= new.points <= rules.points_of(part):
-        return None
-    return Doubt(
-        Question.EXCEPTION,
-        f"{row.where}: the column `points` contains {shown(new.points)}, expected 0 to "
-        f"{shown(rules.points_of(part))} (the maximum for {part})",
-        "to add or deduct points, use the column `adjustment`",
     )
 
 
@@ -209,8 +216,7 @@ def _granted_twice(row: SheetRow, part: str, before: Allowance, new: Allowance) 
 def _points(row: SheetRow, column: str) -> Decimal | None:
     text = row.cells.get(column, "").replace("\N{MINUS SIGN}", "-").replace(",", ".")
     if text and not re.fullmatch(r"[+-]?(\d{1,7}|\d{0,7}\.\d+)", text):
-        raise UsageError(
-            f"{row.where}: the column `{column}` contains {row.cells[column][:40]!r}, expected a number such as 2.5 "
-            "or -3"
+        raise InvalidLine(
+            row.where, f"the column `{column}` contains {row.cells[column][:40]!r}, expected a number such as 2.5 or -3"
         )
     return Decimal(text).quantize(Decimal("0.01")) if text else None

@@ -138,8 +138,8 @@ class _LineSorter:
         """Handles the `line` of a student for whom no work counts. `is_graded` says that a team has the listed work."""
         if not line.shows_submission or self._unknown.others.have_graded(line.row, self._part):
             return
-        ungraded = ungraded_work(listing, "a submission that has not been graded")
-        if key in self._matcher.records.withdrawn.get(self._part, ()):  # the student has probably left the course
+        ungraded = line.error or ungraded_work(listing, "a submission that has not been graded")
+        if key in self._matcher.records.discarded.get(self._part, ()):  # the student has probably left the course
             self._findings.against_zero[key, self._part] = ungraded
         elif is_graded:
             self._findings.against_zero[key, self._part] = Doubt(
@@ -160,7 +160,7 @@ class _LineSorter:
                 for key in (key for key in members if key not in self._counted):
                     self._add_student_without_work(listing, line, key, is_graded=False)
                 continue
-            is_costly = self._rules.late.percent_per_day and line.days_late(self._rules)
+            is_costly = self._rules.late.percent_per_day and (line.error or line.days_late(self._rules))
             self._unknown.add(line.row, self._part, unlisted if is_costly else (), shows_work=line.shows_submission)
 
     def _without_other_uploads(self, listing: Listing, author: str, lines: list[LateLine]) -> list[LateLine]:

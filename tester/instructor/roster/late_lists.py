@@ -145,6 +145,7 @@ class LateLists:
         reading.due_then = self._rules.due_at(part)
         if last := saved_by_name.get(name):
             reading.listed_since = last.listed_since
+            reading.counted_from = last.counted_from
             if reading.content == last.content:
                 reading.copies = last.copies | {last.place: last.saved_at} | reading.copies
         saved_by_name[name] = reading
@@ -164,6 +165,9 @@ def _note_times(listing: Listing) -> None:
     saved = listing.saved
     times = (line.listed_time for line in listing.lines.lines if line.listed_time)
     saved.listed_since = {time: saved.listed_since.get(time, saved.saved_at) for time in times}
+    if not listing.lines.is_whole_class:
+        counts = (line.listed_days for line in listing.lines.lines if line.listed_days)
+        saved.counted_from = {count: saved.counted_from.get(count, saved.due_then) for count in counts}
 
 
 def _put_first(given: Listing, listings: Collection[Listing]) -> None:

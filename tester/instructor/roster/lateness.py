@@ -18,6 +18,7 @@ def doubts_about_lateness(work: Submission, grant: Allowance, rules: Rules, part
     if rules.late_of(part).percent_per_day:
         doubts.append(_about_extensions(work, grant, rules.due_at(part)))
         if due := rules.due.get(part):
+            doubts.append(_about_unused_commit(work, due.timestamp(), rules))
             doubts.append(_about_days(work, due) if work.arrival.at is None else _about_time(work, due, rules))
     return [doubt for doubt in doubts if doubt]
 
@@ -35,6 +36,22 @@ def _about_commit(work: Submission, grant: Allowance, rules: Rules, part: str) -
         "the graded commit was chosen by an earlier deadline than the one that applies now",
         f"fetch the repository after the new deadline, and grade {part} again, on its own",
     )
+
+
+def _about_unused_commit(work: Submission, due: float, rules: Rules) -> Doubt | None:
+    committed_at = work.receipt.unused_commit_at
+    if committed_at is None or work.receipt.is_untimed:
+        return None
+    days = work.arrival.days_late(work.days_late, due, rules.timezone)
+    if math.ceil(days) == math.ceil(days_between(due, committed_at, rules.timezone)):
+        return None
+    if work.receipt.late_list:
+        evidence = f"the commit is late, but {work.receipt.late_list} does not name its author"
+        remedy = "add the student's line, even if the work is on time, or grade the repository with --late-by-commit"
+    else:
+        evidence = "a copy of the repository has a commit of another day, which may be a repair or new work"
+        remedy = "if it is a repair, delete its folder .git and grade it again; otherwise grade it with the class"
+    return Doubt(Question.TIME, evidence, remedy)
 
 
 def _about_days(work: Submission, due: datetime.datetime) -> Doubt | None:

@@ -5,6 +5,7 @@ Nothing is overwritten: `newest_work` decides which of an author's submissions c
 
 from collections.abc import Callable, Collection, Mapping
 from dataclasses import dataclass, replace
+from pathlib import Path
 
 from msgspec import structs
 
@@ -123,18 +124,31 @@ class Delivery:
 
     def _with_source(self, work: Work, hand_in: HandIn) -> Work:
         """Returns `work` with the time of its commit, or with the name of the list that is to give its time."""
-        if self.is_timed_by_commit and hand_in.committed_at is not None:
-            receipt = structs.replace(work.receipt, is_untimed=False, is_timed_by_commit=True, late_list="")
-            receipt = structs.replace(receipt, cut_off=hand_in.cut_off)
-            return replace(work, arrival=Arrival(hand_in.committed_at), days_late=0.0, receipt=receipt)
         is_repair = work.receipt.chosen_in == self.records.gradings and not hand_in.owners
-        if not self.late_list or (is_repair and not work.receipt.is_untimed and not work.receipt.is_timed_by_commit):
+        has_time_to_keep = is_repair and not work.receipt.is_untimed
+        if self.is_timed_by_commit and hand_in.committed_at is not None:
+            if has_time_to_keep and hand_in.place != work.receipt.place:  # the commit may be the instructor's
+                return _with_receipt(work, unused_commit_at=hand_in.committed_at)
+            return _timed_by_commit(work, hand_in)
+        work = _with_receipt(work, place=hand_in.place)
+        if is_repair and hand_in.committed_at is None:
+            work = _with_receipt(work, unused_commit_at=None)
+        if not self.late_list or (has_time_to_keep and not work.receipt.is_timed_by_commit):
             return work
-        receipt = structs.replace(work.receipt, late_list=self.late_list)
-        if receipt.is_timed_by_commit:
-            receipt = structs.replace(receipt, is_timed_by_commit=False, is_untimed=True, cut_off=0.0)
-            return replace(work, arrival=Arrival(), receipt=receipt)
-        return replace(work, receipt=receipt)
+        if work.receipt.is_timed_by_commit:
+            work = _with_receipt(work, is_timed_by_commit=False, is_untimed=True, cut_off=0.0)
+            work = replace(_with_receipt(work, unused_commit_at=work.arrival.at), arrival=Arrival())
+        return _with_receipt(work, late_list=self.late_list)
+
+
+def _with_receipt(work: Work, **changes: object) -> Work:
+    return replace(work, receipt=structs.replace(work.receipt, **changes))
+
+
+def _timed_by_commit(work: Work, hand_in: HandIn) -> Work:
+    work = _with_receipt(work, is_untimed=False, is_timed_by_commit=True, late_list="", unused_commit_at=None)
+    work = _with_receipt(work, cut_off=hand_in.cut_off, place=hand_in.place)
+    return replace(work, arrival=Arrival(hand_in.committed_at), days_late=0.0)
 
 
 def _in_place_of(stored: Work, hand_in: HandIn, receipt: Receipt) -> Work:
@@ -200,10 +214,13 @@ def discard_others(records: SemesterRecords, download: Mapping[str, HandIn], par
             records.put_all(key, part, [work for work in hand_ins if work is given or work.receipt.chosen_in])
 
 
-def discard_authors(records: SemesterRecords, kept: Collection[str], part: str) -> None:
-    """Deletes the work in `part` of all authors but those with the roster keys `kept`."""
+def discard_authors(records: SemesterRecords, kept: Collection[str], part: str, given: Collection[Path]) -> None:
+    """Deletes the work in `part` of all authors but those with the roster keys `kept`. `given` are the graded paths."""
     keys = [key for key in records.work if key not in kept]
-    records.withdrawn.setdefault(part, set()).update(key for key in keys if part in records.work[key])
+    for key in (key for key in keys if part in records.work[key]):
+        place = records.work[key][part].receipt.place
+        is_from_elsewhere = not any(Path(place).is_relative_to(path) for path in given)
+        records.discarded.setdefault(part, {})[key] = place if is_from_elsewhere else ""
     _drop_authors(records, keys, [part])
 
 
@@ -211,6 +228,7 @@ def _drop_authors(records: SemesterRecords, keys: Collection[str], parts: Collec
     """Drops the work of `keys` in `parts`. A student who was known only from that work leaves the roster."""
     roster = records.roster
     needed = _needed_without_work(roster)
+    needed.update(key for places in records.discarded.values() for key, place in places.items() if place)
     for key in keys:
         records.drop(key, parts)
         if key in roster.students and key not in records.work and key not in needed:

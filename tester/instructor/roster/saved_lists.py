@@ -23,6 +23,7 @@ class SavedList(msgspec.Struct, omit_defaults=True):
         grading: the number of the latest run of `tester grade` when this version of the file was first read.
         due_then: the part's due date at that time.
         listed_since: maps each time of submission in the list to `saved_at` of the first version that had it.
+        counted_from: maps each of the instructor's lines with days to `due_then` of the first version that had it.
     """
 
     place: str
@@ -32,6 +33,7 @@ class SavedList(msgspec.Struct, omit_defaults=True):
     grading: int = 0
     due_then: float | None = None
     listed_since: dict[str, float] = {}
+    counted_from: dict[str, float | None] = {}
     copies: dict[str, float] = {}
 
 

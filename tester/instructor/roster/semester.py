@@ -4,6 +4,7 @@ import functools
 from collections.abc import Collection, Mapping, Sequence
 from pathlib import Path
 
+from tester.course.grading.doubts import Doubt, Question
 from tester.course.settings.course_file import Course
 from tester.course.settings.course_rules import Rules, rules_of
 from tester.instructor.platforms import moodle
@@ -26,6 +27,7 @@ from tester.instructor.roster.renaming import apply_names
 from tester.instructor.roster.semester_records import SemesterRecords
 from tester.instructor.roster.ungraded_files import find_ungraded_files
 from tester.instructor.roster.unknown_names import OtherSections, UnknownNames
+from tester.instructor.spreadsheets.safe_text import plain
 from tester.instructor.spreadsheets.spreadsheet import SheetRow, read_table
 
 
@@ -115,6 +117,7 @@ class Semester:
                 find_ungraded_files(matcher, download, findings)
         apply_exceptions(self.records, self.course.path, self.rules, unknown)
         self._add_unclear_names(findings)
+        self._add_discarded_work(findings)
         findings.ungraded_parts = self._ungraded_parts()
         return findings
 
@@ -135,6 +138,16 @@ class Semester:
             for unplaced in unplaced_by_file.values():
                 findings.doubt(unplaced.keys, part, unplaced.doubt)
                 findings.against_zero[ANYBODY, part] = unplaced.doubt
+
+    def _add_discarded_work(self, findings: Findings) -> None:
+        """Work that came on its own, as by mail, may have been left out of `--only` by mistake."""
+        for part, places in self.records.discarded.items():
+            for key in filter(places.get, places):
+                findings.against_zero[key, part] = Doubt(
+                    Question.UNGRADED_WORK,
+                    plain(f"--only has discarded the work from {places[key]}"),
+                    "grade that work again, or, if it should not count, give 0 points as an exception",
+                )
 
     def _ungraded_parts(self) -> dict[str, float | None]:
         if not self.rules.slip_days or self.course.path is None:

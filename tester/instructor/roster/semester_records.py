@@ -67,8 +67,9 @@ class SemesterRecords:
         exceptions_list: the last reading of the exceptions.
         exceptions: what that list grants. A grading of format 3 has only this.
         downloads: when the course's folder of submissions for a part had been saved, when it was last read.
-        withdrawn: the authors whose work `--only` has discarded, by part.
-        unplaced: the files whose author is unclear, by part and then by the file's name.
+        discarded: the authors whose work `--only` has discarded, by part. Each is mapped to the place of that work, or
+            to "" if it lay in the paths that were then graded without it.
+        unplaced: the files whose author is unclear, and the students whose team is, by part and then by name.
         replaced: the fingerprints of the uploads that were repaired in a grading of format 3, which kept no others.
         scales: the rules that convert points into gradebook grades. Invariant: a part is in at most one scale.
         dates: maps each part to all due dates that it has been graded with, in seconds since 1970.
@@ -83,7 +84,7 @@ class SemesterRecords:
     exceptions_list: SavedList | None = None
     exceptions: Exceptions = field(default_factory=dict)
     downloads: dict[str, float] = field(default_factory=dict)
-    withdrawn: dict[str, set[str]] = field(default_factory=dict)
+    discarded: dict[str, dict[str, str]] = field(default_factory=dict)
     unplaced: dict[str, dict[str, Unplaced]] = field(default_factory=dict)
     shown: dict[str, dict[str, Shown]] = field(default_factory=dict)
     dates: dict[str, list[float]] = field(default_factory=dict)

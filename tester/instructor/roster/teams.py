@@ -11,8 +11,8 @@ from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from pathlib import Path
 from typing import NamedTuple
 
-from labrpc.errors import UsageError
 from tester.base.text import some
+from tester.course.grading.doubts import Doubt, Question
 from tester.course.submission.submission_names import alike
 from tester.instructor.platforms import moodle
 from tester.instructor.roster.downloads.identity import Identity, owner_of
@@ -20,7 +20,7 @@ from tester.instructor.roster.downloads.students_in_list import EXPORTED, TEAM, 
 from tester.instructor.roster.matching import Matcher
 from tester.instructor.roster.old_teams import name_old_teams
 from tester.instructor.roster.roster import Student, Team
-from tester.instructor.roster.semester_records import SemesterRecords
+from tester.instructor.roster.semester_records import SemesterRecords, Unplaced
 from tester.instructor.roster.team_index import TeamIndex, TeamNames
 from tester.instructor.spreadsheets.safe_text import plain
 from tester.instructor.spreadsheets.spreadsheet import SheetRow, read_table
@@ -171,9 +171,6 @@ def set_teams(
         replaces: which stored teams the list may change: "all", "none", or "unshared" for only the teams that are
             graded like one student. With "all", the work of each listed team also counts for each member
             (`Team.is_shared`).
-
-    Raises:
-        UsageError: the list puts a student in two teams.
     """
     listed = _ListedTeams(rows, students)
     if not listed.team_of:
@@ -182,6 +179,7 @@ def set_teams(
     index = TeamIndex(roster)
     kept = []
     for part in matcher.parts:
+        _note_conflicts(matcher.records, part, listed)
         before = roster.teams_in(part)
         fixed = _fixed_teams(before.values(), replaces)
         teams = {name: index.named(part, name) for name in listed.names}
@@ -199,6 +197,17 @@ def set_teams(
             # The default group is no team, so it never gets a row and slip days of its own.
             team.is_shared |= replaces == "all" or moodle.is_default_group(team.name)
     return kept
+
+
+def _note_conflicts(records: SemesterRecords, part: str, listed: _ListedTeams) -> None:
+    """Keeps a doubt about each student whom a list puts in two teams, until a later list gives only one."""
+    unplaced = records.unplaced.setdefault(part, {})
+    remedy = f"remove one of the lines, and grade {part} again with that list"
+    for key in listed.team_of:
+        name = f"the team of {key}"
+        unplaced.pop(name, None)
+        if evidence := listed.conflicts.get(key):
+            unplaced[name] = Unplaced([key], Doubt(Question.WHO, evidence, remedy))
 
 
 def _fixed_teams(teams: Iterable[Team], replaces: str) -> set[str]:
@@ -234,15 +243,13 @@ class _Move(NamedTuple):
 
 
 class _ListedTeams:
-    """What a list says about the teams of the known students. `students` holds the roster entry for each row.
-
-    Raises:
-        UsageError: the list puts a student in two teams.
-    """
+    """What a list says about the teams of the known students. `students` holds the roster entry for each row."""
 
     def __init__(self, rows: Sequence[SheetRow], students: Sequence[Student | None]) -> None:
         self.team_of: dict[str, str] = {}
         """Maps a student's roster key to the name of the student's team, or to "" if the list gives no team."""
+        self.conflicts: dict[str, str] = {}
+        """Maps the key of each student who is listed in two teams to the evidence. The first team is in `team_of`."""
         self._in_default_group: set[str] = set()
         for row, student in zip(rows, students, strict=True):
             if student is not None:
@@ -259,7 +266,7 @@ class _ListedTeams:
         self.team_of[key] = first
         if name and alike(first) != alike(name):
             both = f"{name_in(row)} is in two teams, {plain(first)} and {plain(name)}"
-            raise UsageError(f"{row.where}: {both}: remove one of the lines")
+            self.conflicts[key] = f"{row.where}: {both}"
 
     def moves(self, before: Mapping[str, Team], teams: Mapping[str, Team], fixed: set[str]) -> Iterator[_Move]:
         """Yields the changes that the list asks for in one part.

@@ -28,7 +28,7 @@ class HandIn:
         handed_in: the name of the submission's file or folder.
         owners: the authors, according to the course system. Empty if the file is not from a course system's download.
         saved: when the instructor saved the submission, or the archive that has it.
-        cut_off: as in `Receipt`.
+        cut_off, place: as in `Receipt`.
         is_pinned: whether the command line has chosen the commit, by a revision or by the deadline.
     """
 
@@ -39,6 +39,7 @@ class HandIn:
     owners: tuple[Owner, ...] = ()
     saved: Saved = field(default_factory=Saved)
     cut_off: float = 0.0
+    place: str = ""
     is_pinned: bool = False
 
     @property

@@ -139,7 +139,8 @@ def _take_argument(argument: str, parts: Collection[str], until: Deadlines) -> I
         if hand_in.committed_at is not None:
             cut_off = None if rev else until(hand_in.handed_in)
             hand_in = replace(hand_in, cut_off=cut_off or 0.0, is_pinned=bool(rev or cut_off))
-        yield replace(hand_in, saved=time_of(_place_of(hand_in, path)))
+        own_place = _place_of(hand_in, path)
+        yield replace(hand_in, saved=time_of(own_place), place=str(own_place.resolve()))
 
 
 def _place_of(hand_in: HandIn, argument: Path) -> Path:

@@ -237,7 +237,7 @@ def test_a_name_is_the_same_however_its_accents_are_written(tmp_path):
         (tmp_path / name / "raft").mkdir(parents=True)
         (tmp_path / name / "raft" / "x.py").write_text("")
     found = [take_all([str(tmp_path / name)]) for name in (one, two)]
-    assert found[0] == found[1]
+    assert found[0][0].result == found[1][0].result
     for name in (one, two):
         (tmp_path / "s.csv").write_text(f"name,days_late\n{name},3\n", encoding="utf-8")
         late, strange = by_file(tmp_path / "s.csv", rules_in(None), found[1])
@@ -270,8 +270,8 @@ def test_commits_say_who_is_late():
     [
         ("", "is empty; save the list again, with a first line that names the columns"),
         ("name\nann", "the first line must name the columns"),
-        ("name,days_late\nann,late\n", "line 2: 'late' is not a number of days"),
-        ("name,days_late\nann,nan\n", "'nan' is not a number of days"),
+        ("name,days_late\nann,late\nbo,x\n", "line 2: 'late' is not a number of days"),
+        ("name,days_late\nann,nan\nbo,x\n", "'nan' is not a number of days"),
         ("name,days_late\nann,1,2\n", "line 2: the line has 3 cells, but there are only 2 columns"),
         ("name,timestamp\nann,2026-10-02\n", "needs the due date; add a line such as `due = 2030"),
     ],

@@ -213,3 +213,51 @@ def test_files_that_were_taken_for_a_repair_need_their_own_time_once_the_downloa
     save_again(late_list, "name,days_late\nAnn,3")
 
     assert uploaded(course, "2A", "Ann") == {"Ann": "70"}
+
+
+def test_days_that_were_listed_before_the_date_moved_are_in_doubt_for_a_later_download_too(course):
+    rules = "runs = 1\npart.2A.due = 2025-05-0{}T12:00:00Z\n[late]\npercent_per_day = 10"
+    course.write("course.toml", rules.format(1))
+    course.grade("2A", [File("Bo")], submitted="name,days_late\nAnn,4")
+    course.write("course.toml", rules.format(2))
+    files = [File("Ann"), File("Bo")]
+    assert [*withheld(course.grade("2A", files, submitted="name,days_late\nAnn,4\nBo,0"))] == ["Ann"]
+
+    course.grade("2A", files, submitted="name,days_late\nAnn,3")
+
+    assert course.totals() == {"Ann": 70, "Bo": 100}
+
+
+@pytest.mark.parametrize(
+    ("name", "wrong", "right"),
+    [
+        ("late-2A.csv", "name,days_late\nAnn,two", "name,days_late\nAnn,2"),
+        ("exceptions.csv", "name,part,adjustment,reason\nAnn,2A,-2O,x", "name,part,adjustment,reason\nAnn,2A,-20,x"),
+        ("exceptions.csv", "name,part,adjustment,reason\nAnn,A2,-20,x", "name,part,adjustment,reason\nAnn,2A,-20,x"),
+    ],
+    ids=["days", "points", "part"],
+)
+def test_a_mistyped_line_withholds_only_its_students_grade(course, name, wrong, right):
+    late_list = course.write("late-2A.csv", "name,days_late")
+    path = course.write(name, wrong)
+    assert [*withheld(course.grade("2A", [File("Ann"), File("Bo")], submitted=late_list))] == ["Ann"]
+
+    save_again(path, right)
+
+    assert uploaded(course, "2A", "Ann", "Bo") == {"Ann": "80", "Bo": "100"}
+
+
+def test_a_student_in_two_teams_is_withheld_until_one_line_is_removed(course):
+    files, teams = [File("red"), File("blue", PARTIAL)], "name,team\nBo,red\nCid,blue\nAnn,red\n"
+    course.grade("2A", files, teams=f"{teams}Ann,blue")
+    assert uploaded(course, "2A", "Ann", "Bo", "Cid") == {"Bo": "100", "Cid": "33.35"}
+
+    course.grade("2A", files, teams=teams)
+
+    assert uploaded(course, "2A", "Ann", "Bo", "Cid")["Ann"] == "100"
+
+
+def test_two_rows_for_one_student_withhold_only_that_grade(course):
+    course.grade("2A", [File("Ann"), File("Bo")])
+    assert uploaded(course, "2A", "Ann", "Ann", "Bo") == {"Bo": "100"}
+    assert uploaded(course, "2A", "Ann", "Bo") == {"Ann": "100", "Bo": "100"}

@@ -10,7 +10,6 @@ from pathlib import Path
 
 import pytest
 
-from labrpc.errors import UsageError
 from tester.course.grading.allowances import Allowance, with_slip_days
 from tester.course.grading.grades_database import Store
 from tester.course.grading.job_plan import jobs_of
@@ -187,21 +186,17 @@ def test_a_line_names_a_team_or_one_member_where_moodle_has_a_folder_for_each(tm
 @pytest.mark.parametrize(
     ("lines", "error"),
     [
+        ("ann,2A,,,3,\n", "need a reason"),
+        ("ann,2A,,51,,why\n", "expected 0 to 50"),
         ("ann,2A,,,nan,why\n", "expected a number"),
         ("ann,2X,1,,,\n", "the part is '2X'"),
         ("ann,,1,,,\n", "the part is ''"),
         ("ann,2A,-1,,,\n", "ends before the due date"),
     ],
 )
-def test_an_invalid_line_stops_the_grading(tmp_path, course, lines, error):
-    with pytest.raises(UsageError, match=error):
-        exceptions(tmp_path, course, lines)
-
-
-@pytest.mark.parametrize(("line", "said"), [("ann,2A,,,3,", "need a reason"), ("ann,2A,,51,,why", "expected 0 to 50")])
-def test_wrong_points_by_hand_put_only_that_grade_in_doubt(tmp_path, course, line, said):
-    found, [doubt] = exceptions(tmp_path, course, f"{line}\nbob,2A,1,,,\n")
-    assert ([*found], said in doubt) == (["bob"], True)
+def test_an_invalid_line_puts_only_that_students_grade_in_doubt(tmp_path, course, lines, error):
+    found, [doubt, *_] = exceptions(tmp_path, course, f"{lines}bob,2A,1,,,\n")
+    assert ([*found], error in doubt) == (["bob"], True)
 
 
 def test_two_extensions_for_one_part_put_its_grade_in_doubt(tmp_path, course):

@@ -97,3 +97,48 @@ def test_a_branch_that_was_reset_is_in_doubt_until_it_is_graded_on_its_own():
     grade(str(ANN), "--late-by-commit")
 
     assert uploaded()["ann"] == "60"
+
+
+@pytest.mark.parametrize(("remedy", "points"), [("a repair", "100"), ("new work", "70")])
+def test_a_commit_in_a_copy_is_in_doubt_until_it_is_a_repair_or_new_work(remedy, points):
+    git(ANN, "reset", "--hard", "first")
+    grade("--late-by-commit")
+    copy = Path(shutil.copytree(ANN, "repaired/ann"))
+    commit(copy, RIGHT, day=4)
+    grade(str(copy), "--late-by-commit")
+    assert uploaded()["ann"] == ""
+
+    if remedy == "a repair":
+        shutil.rmtree(copy / ".git")
+        grade(str(copy), "--late-by-commit")
+    else:
+        shutil.copytree(copy, ANN, dirs_exist_ok=True)
+        grade("--late-by-commit")
+
+    assert uploaded()["ann"] == points
+
+
+def test_a_list_that_omits_a_late_commit_does_not_make_it_punctual():
+    grade("--late-by-commit")
+    Path("7A/late.csv").write_text("name,days_late\n")
+    grade("--submitted", "7A/late.csv")
+    assert uploaded()["ann"] == ""
+
+    Path("7A/late.csv").write_text("name,days_late\nann,0\n")
+
+    assert uploaded()["ann"] == "100"
+
+
+@pytest.mark.parametrize(("remedy", "points"), [("grade it again", "100"), ("an exception", "0")])
+def test_mailed_work_that_only_has_discarded_never_becomes_0(remedy, points):
+    commit(Path("mail/bo"), RIGHT, day=1)
+    grade("mail/bo", "--late-by-commit")
+    grade("--late-by-commit", "--only")
+    assert uploaded() == {"ann": "90", "bo": ""}
+
+    if remedy == "grade it again":
+        grade("mail/bo", "--late-by-commit")
+    else:
+        Path("exceptions.csv").write_text("name,part,points,reason\nbo,7A,0,withdrawn")
+
+    assert uploaded()["bo"] == points

@@ -22,7 +22,6 @@ def canvas_list(*days: int) -> str:
 
 
 CONTRADICTIONS = {
-    "a student in two teams": (["red", "blue"], {"teams": f"{RED}\nAnn,blue"}, "Ann is in two teams"),
     "teams that Canvas spells alike": (
         ["teamred_1_91_lab.zip"],
         {"teams": "name,team\nAnn,Team Red\nBo,Team-Red!"},

@@ -125,9 +125,8 @@ class PlainPart:
         self.graded[author] = replace(self.graded[author], repaired_points=points)
 
     def _note_lines(self) -> None:
-        """Remembers what this command has seen of the lines of the graded authors."""
+        """Remembers what this command has seen of the lines."""
         lines = self.lines
-        counted_days = {}
         for author in lines.keys() & self.graded.keys():
             line = lines[author]
             copy = self.graded[author]
@@ -135,6 +134,8 @@ class PlainPart:
                 self._listed_and_graded.add(copy.number)
             elif line.hand_in.number < copy.number and not self._is_line_outdated(author, copy):
                 self.taken_for_earlier_work.add(copy.number)
+        counted_days = {}
+        for author, line in lines.items():
             if line.is_in_days:
                 earlier = self._counted_days.get(author)
                 is_unchanged = earlier is not None and earlier.days == line.days_late

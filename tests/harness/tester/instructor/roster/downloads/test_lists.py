@@ -152,7 +152,9 @@ def test_a_time_with_an_offset_is_read(tmp_path, time):
         ),
     ],
 )
-def test_what_is_ambiguous_stops_with_its_line_and_the_remedy(tmp_path, content, expected):
+def test_a_list_without_a_readable_line_stops_with_the_first_line_and_the_remedy(tmp_path, content, expected):
+    head, *lines = content.splitlines()
+    content = "\n".join([head, *lines, *(line.replace("jdoe", "xli") for line in lines)])
     with pytest.raises(UsageError) as caught:
         late(tmp_path / "late.csv", content)
     assert expected in str(caught.value)
