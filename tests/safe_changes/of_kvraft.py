@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 from tester.instructor.samples.planted_changes import Replacement
-from tests.safe_changes.family import Family, Place
+from tests.safe_changes.family import FOREVER, Family, Place
+from tests.safe_changes.slow_raft import add_slow_rafts
 
 __all__ = ["CLERK", "LOCK", "REPLICAS", "RSM"]
 
@@ -33,7 +34,10 @@ CLERK = Family(
         "test_one_partition",
         "test_service_storm",
     ],
+    parts=["3A", "4A"],
     places={
+        "constants": Place(_CLERK, "class Clerk:"),
+        "stored": Place(_SERVER, "            return self.store.get(args)"),
         "init": Place(_CLERK, "        self.leader = 0"),
         "got": Place(_CLERK, "        return reply.value, reply.version, reply.err"),
         "put": Place(_CLERK, '        reply, attempts = self._ask("KV.put"'),
@@ -103,6 +107,11 @@ add("forgets-the-leader", "Any server may be asked first.", ask="self.leader = r
 add("server-pauses-before-a-put", SLOW, server="time.sleep(random.uniform(0, 0.02))")
 add("server-is-busy-at-times", NO_PROMISE, server="if random.random() < 0.2:\n    return PutReply(Err.WRONG_LEADER)")
 
+CLERK.add_delay("long-call-timeout", constants="CALL_TIMEOUT = 4.0")
+CLERK.add_delay("long-pauses", constants="RETRY_INTERVAL = 2.0")
+CLERK.add_delay("server-sleeps-with-the-lock", stored="time.sleep(0.05)")
+CLERK.add_delay("server-never-answers-at-times", server=f"if random.random() < 0.1:\n    {FOREVER}")
+
 # ------------------------------------------------------------------ the lock
 
 LOCK = Family(
@@ -116,6 +125,7 @@ LOCK = Family(
         "test_lock_held_long",
         "test_kv_storm",
     ],
+    parts=["3A"],
     places={
         "free": Place(_LOCK, "                if self.clerk.put(self.name, self.holder, version) is Err.OK:"),
         "taken": Place(_LOCK, "                    return\n            else:"),
@@ -161,6 +171,9 @@ add(
 )
 add("releases-again-later", SPENT, released="time.sleep(0.05)\nself.clerk.put(self.name, FREE, version)")
 
+LOCK.add_delay("waits-long-for-its-turn", waiting="time.sleep(2)")
+LOCK.add_delay("releases-slowly", release="time.sleep(1)")
+
 # ------------------------------------------------------------------ the replicated state machine
 
 RSM = Family(
@@ -178,7 +191,9 @@ RSM = Family(
         "test_rsm_storm",
         "test_snapshot_rpc",
     ],
+    parts=["3B", "4A", "4B"],
     places={
+        "constants": Place(_RSM, "class StateMachine("),
         "submit": Place(_RSM, "        waiter, index = self._start(req)"),
         "refused": Place(_RSM, "            return Err.WRONG_LEADER, None\n        while not"),
         "waiting": Place(_RSM, "            if self.killed or term != waiter.term:"),
@@ -229,6 +244,12 @@ add(
     snapshot="self.raft.snapshot(index, encode((index, self.state_machine.snapshot())))",
 )
 
+add_slow_rafts(RSM)
+RSM.add_delay("checks-its-leadership-rarely", constants="LEADERSHIP_CHECK_INTERVAL = 3.0")
+RSM.add_delay("never-gives-up", waiting="continue")
+RSM.add_delay("sleeps-with-the-lock", start="time.sleep(0.03)")
+RSM.add_delay("applies-slowly", apply="time.sleep(0.05)")
+
 # ------------------------------------------------------------------ the servers of the replicated store
 
 REPLICAS = Family(
@@ -243,13 +264,15 @@ REPLICAS = Family(
         "test_service_storm",
         "test_snapshot_rpc",
     ],
+    parts=["4A", "4B"],
     places={
+        "server": Place(_REPLICA, "        self.rsm = RSM("),
         "got": Place(_REPLICA, "        return reply if err is Err.OK else GetReply("),
         "put": Place(_REPLICA, "        err, reply = self.rsm.submit(args)  # put"),
         "answer": Place(_REPLICA, "        return reply if err is Err.OK else PutReply("),
     },
     groundwork=[
-        Replacement(_REPLICA, "from collections.abc", "import random\nfrom collections.abc"),
+        Replacement(_REPLICA, "from collections.abc", "import random\nimport threading\nfrom collections.abc"),
         Replacement(
             _REPLICA,
             "(args)\n        return reply if err is Err.OK else PutReply",
@@ -273,3 +296,9 @@ add(
             return PutReply(Err.VERSION)""",
 )
 add("disowns-a-put-at-times", NO_PROMISE, answer="if random.random() < 0.1:\n    err = Err.WRONG_LEADER")
+
+REPLICAS.add_delay(
+    "submits-puts-with-a-lock", server="self.mu = threading.Lock()", put="self.mu.acquire()", answer="self.mu.release()"
+)
+REPLICAS.add_delay("never-refuses-a-put", answer=f"if err is not Err.OK:\n    {FOREVER}")
+REPLICAS.add_delay("never-answers-a-get-at-times", got=f"if random.random() < 0.05:\n    {FOREVER}")

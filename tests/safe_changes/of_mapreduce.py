@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from tester.instructor.samples.planted_changes import Replacement
-from tests.safe_changes.family import Family, Place
+from tests.safe_changes.family import FOREVER, Family, Place
 
 __all__ = ["MAPREDUCE"]
 
@@ -24,7 +24,11 @@ MAPREDUCE = Family(
         "test_worker_comes_back",
         "test_job_storm",
     ],
+    parts=["1A"],
     places={
+        "worker_constants": Place(_WORKER, "class Worker:"),
+        "coordinator_constants": Place(_COORDINATOR, "class Coordinator:"),
+        "report_answered": Place(_COORDINATOR, "        return True"),
         "worker": Place(_WORKER, "        self.storage = storage"),
         "assigned": Place(_WORKER, "                (self._do_map if"),
         "report": Place(_WORKER, '                self.coordinator.call("Coordinator.report", task)'),
@@ -135,3 +139,12 @@ add(
             self.reported_at = time.monotonic()""",
     done="if time.monotonic() < self.reported_at + 3:\n    return False",
 )
+
+# ------------------------------------------------------------------ delays
+
+delay = MAPREDUCE.add_delay
+
+delay("workers-ask-rarely", worker_constants="POLL_INTERVAL = 8.0")
+delay("long-task-timeout", coordinator_constants="TASK_TIMEOUT = 40.0")
+delay("coordinator-sleeps-with-the-lock", chosen="time.sleep(0.5)")
+delay("never-answers-a-report-at-times", report_answered=f"if random.random() < 0.2:\n    {FOREVER}")

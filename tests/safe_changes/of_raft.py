@@ -7,7 +7,7 @@ that asks for the entries from `index` on.
 from __future__ import annotations
 
 from tester.instructor.samples.planted_changes import Replacement
-from tests.safe_changes.family import Family, Place
+from tests.safe_changes.family import FOREVER, Family, Place
 
 __all__ = ["RAFT"]
 
@@ -47,6 +47,13 @@ _GROUNDWORK = {
                     self.reset_timer()
                 elif time.monotonic() > self.deadline:
 """,
+    # Comments tell equal lines apart.
+    '"Raft.request_vote", args, timeout=RPC_TIMEOUT)\n        if reply is None:': (
+        '"Raft.request_vote", args, timeout=RPC_TIMEOUT)\n        if reply is None:  # a vote'
+    ),
+    '"Raft.append_entries", args, timeout=RPC_TIMEOUT)\n        if reply is None:': (
+        '"Raft.append_entries", args, timeout=RPC_TIMEOUT)\n        if reply is None:  # an append'
+    ),
     # The reply to an append passes through one place.
     '''\
         """Fig. 2, AppendEntries RPC, receiver implementation."""
@@ -67,6 +74,12 @@ _GROUNDWORK = {
 }
 
 _PLACES = {
+    "constants": "class Raft:",
+    "asking": '        reply = self.peers[peer].call("Raft.request_vote"',
+    "asked": "        if reply is None:  # a vote",
+    "sending": '        reply = self.peers[peer].call("Raft.append_entries"',
+    "sent": "        if reply is None:  # an append",
+    "vote_handler": '        """Fig. 2, RequestVote RPC',
     "init": "        self.reset_timer()\n        threading.Thread(target=self.ticker",
     "saving": "        self.persister.save(",
     "snapshot": "            if index > self.last_applied:",
@@ -103,6 +116,7 @@ RAFT = Family(
         "test_snapshot_install_crash",
         "test_snapshot_storm",
     ],
+    parts=["2A", "2B", "2C", "2D"],
     places={name: Place(_FILE, text) for name, text in _PLACES.items()},
     groundwork=[Replacement(_FILE, before, after) for before, after in _GROUNDWORK.items()],
 )
@@ -362,3 +376,22 @@ add(
     saving="more = self.commit_index",
     init="if state:\n    self.commit_index = max(self.commit_index, self.more)",
 )
+
+# ------------------------------------------------------------------ delays
+
+delay = RAFT.add_delay
+
+delay("slow-heartbeats", constants="HEARTBEAT, ELECTION_MIN, ELECTION_MAX = 0.5, 1.0, 2.0")
+delay("heartbeats-as-slow-as-timeouts", constants="HEARTBEAT = 0.35")
+delay("long-election-timeouts", constants="HEARTBEAT, ELECTION_MIN, ELECTION_MAX = 1.2, 2.0, 3.0")
+delay("long-rpc-timeouts", constants="RPC_TIMEOUT = 5.0")
+delay("asks-for-votes-with-the-lock", asking="self.mu.acquire()", asked="self.mu.release()")
+delay("sends-appends-with-the-lock", sending="self.mu.acquire()", sent="self.mu.release()")
+delay("handles-replies-late", asked="time.sleep(random.uniform(0, 0.3))", sent="time.sleep(random.uniform(0, 0.3))")
+delay("never-answers-an-old-leader", answer=f"if reply.term > args.term:\n    {FOREVER}")
+delay(
+    "never-answers-at-times",
+    vote_handler=f"if random.random() < 0.1:\n    {FOREVER}",
+    answer=f"if random.random() < 0.1:\n    {FOREVER}",
+)
+delay("hangs-with-the-lock-when-deposed", heard=f"if role_before == LEADER:\n    {FOREVER}")

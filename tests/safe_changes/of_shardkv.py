@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 from tester.instructor.samples.planted_changes import Replacement
-from tests.safe_changes.family import Family, Place
+from tests.safe_changes.family import FOREVER, Family, Place
+from tests.safe_changes.slow_raft import add_slow_rafts
 
 __all__ = ["SHARDS"]
 
@@ -25,7 +26,10 @@ SHARDS = Family(
         "test_controller_returns_at_each_request",
         "test_controllers_storm",
     ],
+    parts=["5A", "5B", "5C"],
     places={
+        "call_constants": Place("shardkv/group_clerk.py", "class GroupClerk:"),
+        "server": Place(_SERVER, "        self.rsm = RSM("),
         "controller": Place(_CONTROLLER, "        self.directory = Directory("),
         "start": Place(_CONTROLLER, "        for key in (NEXT, CURRENT):"),
         "change": Place(_CONTROLLER, "        for shard in range(SHARDS):"),
@@ -45,7 +49,9 @@ SHARDS = Family(
     },
     groundwork=[
         Replacement(_CONTROLLER, "from collections.abc", "import time\nfrom collections.abc"),
-        Replacement(_SERVER, "from collections.abc", "import random\nimport time\nfrom collections.abc"),
+        Replacement(
+            _SERVER, "from collections.abc", "import random\nimport threading\nimport time\nfrom collections.abc"
+        ),
         Replacement(_SERVER, "Persister, rpc", "Persister, rpc, shard_of"),
         Replacement(_SERVER, "import Shards", "import Shards, Status"),
         # All requests pass through one place.
@@ -215,3 +221,15 @@ add(
     "MAYBE promises neither success nor failure.",
     put_answered="in_doubt = in_doubt or err is Err.WRONG_GROUP",
 )
+
+# ------------------------------------------------------------------ delays
+
+delay = SHARDS.add_delay
+
+add_slow_rafts(SHARDS)
+delay("long-call-timeout", call_constants="CALL_TIMEOUT, RETRY_INTERVAL = 4.0, 1.0")
+delay("pauses-long-while-a-shard-is-frozen", frozen="time.sleep(3)")
+delay(
+    "submits-with-a-lock", server="self.mu = threading.Lock()", request="self.mu.acquire()", reply="self.mu.release()"
+)
+delay("never-answers-at-times", reply=f"if random.random() < 0.05:\n    {FOREVER}")

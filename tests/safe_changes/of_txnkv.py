@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 from tester.instructor.samples.planted_changes import Replacement
-from tests.safe_changes.family import Family, Place
+from tests.safe_changes.family import FOREVER, Family, Place
+from tests.safe_changes.slow_raft import add_slow_rafts
 
 __all__ = ["TRANSACTIONS"]
 
@@ -21,7 +22,10 @@ TRANSACTIONS = Family(
         "test_clerk_pauses_at_each_request",
         "test_transfers_while_shards_move",
     ],
+    parts=["6A", "6B"],
     places={
+        "constants": Place(_CLERK, "class TxnClerk("),
+        "server": Place(_SERVER, "        self.rsm = RSM("),
         "put": Place(_CLERK, '        reply, in_doubt = self._past_locks("KV.put"'),
         "begin": Place(_CLERK, "        txn = Txn("),
         "stale": Place(_CLERK, "                self._finish(txn, keys[:count]"),
@@ -33,7 +37,7 @@ TRANSACTIONS = Family(
         "reply": Place(_SERVER, "        return reply if err is Err.OK"),
         "obstacle": Place(_LEDGER, "        return None if isinstance(req, GetArgs)"),
     },
-    groundwork=[Replacement(_SERVER, "from collections.abc", "import random\nfrom collections.abc")],
+    groundwork=[Replacement(_SERVER, "from collections.abc", "import random\nimport threading\nfrom collections.abc")],
 )
 add = TRANSACTIONS.add
 
@@ -99,3 +103,15 @@ add(
     "WRONG_LEADER promises nothing, because the request may or may not take effect.",
     reply="if random.random() < 0.1:\n    err = Err.WRONG_LEADER",
 )
+
+# ------------------------------------------------------------------ delays
+
+delay = TRANSACTIONS.add_delay
+
+add_slow_rafts(TRANSACTIONS)
+delay("waits-long-for-a-lock", constants="LOCK_WAITS = (0.5, 1, 2, 4)")
+delay("pauses-before-the-decision", prepared="time.sleep(1)")
+delay(
+    "submits-with-a-lock", server="self.mu = threading.Lock()", request="self.mu.acquire()", reply="self.mu.release()"
+)
+delay("never-answers-at-times", reply=f"if random.random() < 0.05:\n    {FOREVER}")

@@ -1,12 +1,14 @@
 """Solutions that are safe by construction fail no rule of safety, but a real mistake among the changes still does.
 
 `pytest -m weekly` runs most cases of this file. SAFE_CHANGES_SEED selects other pairs of changes, and other runs.
+SAFE_CHANGES_DELAYS is the number of cases with a delay, each of which is one run of one graded test.
 """
 
 from __future__ import annotations
 
 import dataclasses
 import os
+import random
 
 import pytest
 
@@ -19,6 +21,7 @@ from tests.safe_changes.family import accusations, verdicts
 from tests.safe_changes.of_raft import RAFT
 
 SEED = int(os.environ.get("SAFE_CHANGES_SEED", "1"))
+DELAYED_CASES = int(os.environ.get("SAFE_CHANGES_DELAYS", "200"))
 
 
 def cases_of(family):
@@ -30,12 +33,21 @@ def cases_of(family):
         yield pytest.param(family, names, id=f"{family.name}:{'+'.join(names)}", marks=marks)
 
 
+def delayed_cases():
+    """Yields a random sample of all families' cases with a delay. The first few are not left to the weekly run."""
+    cases = [(family, case) for family in FAMILIES for case in family.delayed_cases(SEED)]
+    random.Random(SEED).shuffle(cases)
+    for number, (family, case) in enumerate(cases[:DELAYED_CASES]):
+        marks = () if number < 4 else pytest.mark.weekly
+        yield pytest.param(family, case, id=f"{family.name}:{'+'.join(case.names)}:{case.test}", marks=marks)
+
+
 CASES = [case for family in FAMILIES for case in cases_of(family)]
 
 
 @pytest.mark.parametrize("family", FAMILIES, ids=lambda family: family.name)
 def test_all_changes_of_a_family_can_be_combined_and_say_why_they_are_safe(family):
-    for file, text in family.solution(list(family.changes)).changed_files().items():
+    for file, text in family.solution([*family.changes, *family.delays]).changed_files().items():
         compile(text, file, "exec")
     assert [name for name, change in family.changes.items() if len(change.reason.split()) < 4] == []
 
@@ -43,7 +55,22 @@ def test_all_changes_of_a_family_can_be_combined_and_say_why_they_are_safe(famil
 @pytest.mark.slow
 @pytest.mark.parametrize(("family", "names"), CASES)
 def test_a_safe_solution_fails_no_rule_of_safety(family, names, tmp_path):
-    assert accusations(family.write(names, tmp_path), family.tests, SEED) == [], f"the solution is in {tmp_path}"
+    solution = family.write(names, tmp_path)
+    assert accusations(solution, family.tests, SEED, family.changed_hosts(names)) == [], f"see {solution}"
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("family", "case"), list(delayed_cases()))
+def test_a_delay_breaks_no_rule_of_safety_and_is_blamed_on_no_other_host(family, case, tmp_path):
+    solution = family.write(case.names, tmp_path)
+    assert accusations(solution, [case.test], case.seed, family.changed_hosts(case.names)) == [], f"see {solution}"
+
+
+@pytest.mark.slow
+def test_a_verdict_of_progress_is_an_accusation_only_if_its_host_is_unchanged(tmp_path):
+    solution = RAFT.write(["hangs-with-the-lock-when-deposed"], tmp_path)
+    assert accusations(solution, ["test_re_election"], 1, changed_hosts={"server"}) == []
+    assert accusations(solution, ["test_re_election"], 1, changed_hosts={"clerk"}) != []
 
 
 def with_mistakes(*mistakes):
@@ -64,7 +91,8 @@ ALWAYS_CUTS = "if at > self.last_index() or self.term_at(at) != entry.term:", "i
     "pause", ["deaf-after-a-restart", "answers-with-term-0-after-a-restart", "no-vote-near-a-leader"]
 )
 def test_a_pause_after_a_restart_does_not_hide_unsaved_entries(pause, tmp_path):
-    [accusation] = accusations(with_mistakes(ENTRIES_UNSAVED).write([pause], tmp_path), ["test_persist_basic"], seed=1)
+    solution = with_mistakes(ENTRIES_UNSAVED).write([pause], tmp_path)
+    [accusation] = accusations(solution, ["test_persist_basic"], 1, changed_hosts={"server"})
     assert ENTRIES_SAVED.name in accusation
 
 
