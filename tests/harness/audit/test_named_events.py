@@ -146,7 +146,7 @@ def test_an_election_right_after_a_restart_names_the_restart(tmp_path, monkeypat
         ),
         (
             "test_deaf_leader",
-            "is still the leader",
+            "no message with a later term",
             "cluster.network.partition([old], [follower, *others])",
             "cluster.wait_until_deposed(old, term)",
         ),

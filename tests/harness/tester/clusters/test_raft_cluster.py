@@ -4,10 +4,9 @@ from __future__ import annotations
 
 import pytest
 
-from labrpc.base.verdict import Verdict
+from labrpc.base.verdict import ASSERTION, Verdict
 from tester.clusters.raft_cluster import RaftCluster, RaftServer
 from tester.clusters.run import Run
-from tester.judge.elections import MAJORITY, ONE_LEADER
 from tester.judge.graded_rules import STEPS_DOWN
 from tester.judge.progress import APPLIED_IN_TIME, SAME_TERM
 from tests.harness.solutions import attempt, plant_mutant
@@ -28,18 +27,15 @@ def cluster():
         yield cluster
 
 
-def test_two_servers_must_not_claim_the_same_term(cluster, monkeypatch):
-    monkeypatch.setattr(RaftServer, "get_state", lambda server: (1, server.index > 0))
-    with breaks(ONE_LEADER, 1, 2, term=1):
-        cluster.one_leader()
-
-
-def test_a_leader_fails_the_check_that_a_minority_has_none(cluster):
-    leader, term = cluster.leader_and_term()
-    for follower in sorted({0, 1, 2} - {leader}):
-        cluster.disconnect(follower)
-    with breaks(MAJORITY, leader, term=term):
+def test_the_check_for_no_leader_does_not_accuse_an_elected_leader_of_breaking_safety(cluster):
+    leader = cluster.one_leader()
+    cluster.disconnect(*({0, 1, 2} - {leader}))
+    with pytest.raises(AssertionError) as caught:
         cluster.no_leader()
+    assert Verdict.of(caught.value).breaks(ASSERTION)
+
+    cluster.disconnect(leader)
+    cluster.no_leader()
 
 
 def test_a_server_that_stays_in_an_old_term_is_named(cluster, monkeypatch):

@@ -248,6 +248,14 @@ def test_what_a_correct_leader_may_say_breaks_no_rule(behaviour):
     behaviour(Wire(paper_only=True))
 
 
+def test_two_servers_must_not_claim_the_same_term_even_if_their_votes_are_hidden():
+    wire = Wire(paper_only=True)
+    votes_in_messages_of_its_own(wire)
+    wire.send(1, 2, "vote_in_another_way", term=7)
+    with breaks(ONE_LEADER, 2, 0, term=7):
+        wire.rules.on_state("2", 7)
+
+
 def test_a_single_server_may_say_that_it_leads():
     Wire(1, paper_only=True).rules.on_state("0", 1)
     with breaks(TRUE_ROLE, 0, term=1):
