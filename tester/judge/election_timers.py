@@ -114,8 +114,8 @@ class ElectionTimers(Check):
         """(leader, server) -> the last term in which the leader has sent something to the server."""
         self._outdated: dict[str, tuple[str, int, int]] = {}
         """server -> (leader, time, event) of the last message that the server refused because its term was old."""
-        self._refused_votes: dict[str, int] = {}
-        """server -> the event of the latest vote request that it has refused."""
+        self._refused_votes: dict[str, Message] = {}
+        """server -> the latest vote request that it has refused."""
         self._boots: dict[str, int] = {}
         """server -> the event of its latest start."""
         self.judges = True
@@ -224,7 +224,7 @@ class ElectionTimers(Check):
             self._voted[reply.source] = vote.term
             self._reset(reply.source, vote)
         elif not vote.granted:
-            self._refused_votes[reply.source] = vote.message.order
+            self._refused_votes[reply.source] = vote.message
 
     def _reset(self, server: str, request: Exchange) -> None:
         last, incarnation = self._resets.get(server), self.servers[server].incarnation
@@ -261,7 +261,13 @@ class ElectionTimers(Check):
             text += (
                 f"; meanwhile server {first} has rejected messages from server {old[0]}, the leader of an older term"
             )
+        elif self._has_refused_a_vote_since(first, since):
+            text += f"; meanwhile server {first} has rejected vote requests, which must not reset its timer"
         return list(found), f"{text}; a server that hears from no leader must start an election (§5.2)"
+
+    def _has_refused_a_vote_since(self, server: str, since: int) -> bool:
+        request = self._refused_votes.get(server)
+        return request is not None and max(request.arrivals, default=0) > since
 
     def events_behind(self, overdue: Sequence[int]) -> list[int]:
         """Returns the message that a time-out is about, if there is one. `overdue` is a result of `who_is_overdue`.
@@ -276,7 +282,8 @@ class ElectionTimers(Check):
         if old is not None and self.now - old[1] < _OVERDUE_NS:
             return [old[2]]
         latest = max(reset.request.message.order if reset else 0, candidacy.event if candidacy else 0)
-        latest = max(latest, self._refused_votes.get(name, 0))
+        if name in self._refused_votes:
+            latest = max(latest, self._refused_votes[name].order)
         return [latest] if latest else []
 
     def describe_missing_heartbeats(self, servers: Iterable[int]) -> str:

@@ -31,6 +31,7 @@ LIMITS = [
     ("2a", "more than {tester.judge.floods.MOST_PER_SECOND} requests per second"),
     ("2a", "only {tests.labs.test_2b_log.IDLE_RPCS} heartbeats per second"),
     ("2a", "must be longer than {tester.judge.election_timers.AT_ONCE_NS in milliseconds} ms"),
+    ("2a", "and shorter than {tests.labs.test_2a_election.LONGEST_TIMEOUT} seconds"),
     ("2b", "span at least {tester.judge.following._SHORTEST_TIMEOUT_NS in milliseconds} ms"),
     ("2b", "apply a new command within {tester.clusters.raft_cluster._SECONDS_PER_START} seconds"),
     ("2b", "each follower {tests.labs.test_2b_log.IDLE_RPCS} heartbeats per second"),

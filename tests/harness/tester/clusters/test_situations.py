@@ -14,7 +14,18 @@ from labrpc.wire.journal import Faulted
 from tester.clusters.about.subject import Topics
 from tester.clusters.raft_cluster import RaftCluster
 from tester.clusters.run import Options, Plan, Run
-from tester.clusters.situations import answers, commits, installs, logs, races, service_races, snapshots, submits, votes
+from tester.clusters.situations import (
+    answers,
+    commits,
+    installs,
+    logs,
+    races,
+    service_races,
+    snapshots,
+    submits,
+    timers,
+    votes,
+)
 from tester.clusters.situations.situation import situation
 from tester.clusters.situations.stage import _MOST_HELD, COPY, HOLD, requests
 from tester.clusters.storm.small_scenario import SMALL
@@ -29,7 +40,7 @@ from tests.harness.marks import weekly
 from tests.harness.solutions import NOT_OF_THE_LAB, plant, plant_mutant
 from tests.harness.tester.clusters.situations_in import situations_in
 
-FILES = votes, answers, logs, commits, snapshots, installs, races
+FILES = votes, answers, timers, logs, commits, snapshots, installs, races
 SITUATIONS = situations_in(*FILES)
 RAFT_SCRIPTS = [
     *SITUATIONS.values(),
