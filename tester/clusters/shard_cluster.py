@@ -16,7 +16,7 @@ from labrpc.base.host_names import group_of, host_title
 from labrpc.base.verdict import Verdict
 from labrpc.errors import CodeFault, UsageError
 from labrpc.wire.journal import Sent
-from labrpc.wire.journal_search import latest, naming
+from labrpc.wire.journal_search import Search, latest, naming
 from tester.clusters.clerks import Clerk, Clerks
 from tester.clusters.cluster import Cluster
 from tester.clusters.examining import latest_result
@@ -63,6 +63,10 @@ class Steps:
         self._cluster.begins_round(
             f"disconnects {host_title(self.name)} at its {'step' if answers else 'request'} {step}"
         )
+
+    def cancel_cut(self) -> None:
+        """Takes back a `cut_off_at` whose step the host has not reached."""
+        self._steps_left = 0
 
     @property
     def is_cut_off(self) -> bool:
@@ -133,6 +137,8 @@ class Controller(Steps):
 
     def call(self, control: str, *args: Any) -> Any:
         """Calls a method of the controller's program."""
+        # A clerk may be waiting for a frozen shard that only this call can move. If both hang, the call is to blame.
+        self._cluster.clerks.obstacle_ends()
         return self._cluster.clerks.call(self.name, control, *args)
 
 
@@ -248,8 +254,9 @@ class ShardCluster(WithClerks, Cluster):
         """Reads the published configuration into `configuration`. No change may be under way.
 
         Raises:
-            AssertionError: it is not among those `allowed`, or a frozen shard has not been installed. A missing delete
-                is only a warning, unless the test is about `DELETED_IN_TIME`.
+            AssertionError: it is not among those `allowed`, a shard was installed at another group than it says, or a
+                frozen shard has not been installed. A missing delete is only a warning, unless the test is about
+                `DELETED_IN_TIME`.
         """
         found, expected = self.controller.current(), list(allowed)
         change = latest_result("change_to", "recover")
@@ -259,11 +266,38 @@ class ShardCluster(WithClerks, Cluster):
                 raise RIGHT_CONFIGURATION.failed(
                     f"{when}, current() returned {described(found, *expected)}, expected {alternatives}"
                 )
+        self._check_installs(found, when)
+        self._check_moves_have_ended(when, change)
+        self.configuration = found
+
+    def check_early_publication(self, new: Configuration) -> None:
+        """Reads the configuration through a new controller, while a change to `new` may be under way.
+
+        Raises:
+            AssertionError: `new` is published, but a frozen shard has not been installed. A missing delete is treated
+                as in `demand_current`.
+        """
+        if self.new_controller().current() == new:
+            when = f"although current() already returns configuration {new.number}"
+            self._check_moves_have_ended(when, self.latest_call())
+
+    def _check_installs(self, published: Configuration, when: str) -> None:
+        for install in self.rules.installs_for(published.number):
+            owner = published.shards[install.shard]
+            if install.group == str(owner):
+                continue
+            with self.examining(latest(Sent, functools.partial(_asks_for, install)), self.latest_call()):
+                raise RIGHT_CONFIGURATION.failed(
+                    f"{when}, current() returned configuration {published.number}, which has shard {install.shard} at "
+                    f"group {owner}, but group {install.group} has answered the {install} with OK (shards may move "
+                    "only as the published configuration says)"
+                )
+
+    def _check_moves_have_ended(self, when: str, change: Search) -> None:
         for freeze in self.rules.left_frozen():
             verdict = self._unfinished_move(freeze, when)
             request = latest(Sent, functools.partial(_asks_for, freeze))
             self.coordinator.rule_broken(naming(verdict, self.journal, change, request))
-        self.configuration = found
 
     def _unfinished_move(self, freeze: Move, when: str) -> Verdict:
         """Returns the verdict on a `freeze` that no delete has followed."""

@@ -22,6 +22,7 @@ _PAUSE_PER_CLERK = 0.15
 """Seconds; see `tester.clusters.kv_traffic.PAUSE_PER_CLIENT`."""
 
 _MOST_PUTS = 60
+_MOST_STEPS = 20
 
 
 @functools.cache
@@ -147,6 +148,29 @@ def change_until_cut_off(
     task = cluster.spawn(change)
     cluster.wait_until(lambda: task.done or controller.is_cut_off, within=2 * PATIENCE, every=0.01)
     return task
+
+
+def change_with_lost_messages(cluster: ShardCluster) -> None:
+    """Makes changes that move no shard, on a reliable network. No other controller may be active.
+
+    The first change loses its first message, the next change its second, and so on. The messages are the controller's
+    requests and the store's answers to its puts, so each of these puts ends in MAYBE once.
+
+    Raises:
+        AssertionError: a change fails.
+    """
+    cluster.network.reliable = True
+    controller = cluster.controller
+    for step in range(1, _MOST_STEPS):
+        controller.cut_off_at(step, answers=True)
+        change = cluster.spawn(cluster.change_to, cluster.moved([], cluster.configuration.shards[0]))
+        while not (change.done or controller.is_cut_off):
+            cluster.sleep(0.01)
+        cluster.network.connect(controller.name)
+        change.join()
+        if not controller.has_reached_step:
+            break
+    controller.cancel_cut()
 
 
 def force_snapshots(cluster: ShardCluster, clerk: Clerk, shard: int) -> None:

@@ -6,20 +6,22 @@ Students design the messages of a transaction themselves, so clerks are judged b
 from __future__ import annotations
 
 import contextlib
+from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any
 
 from msgspec.structs import replace
 
-from labrpc.base.host_names import host_title, is_clerk
+from labrpc.base.host_names import group_of, host_title, is_clerk
 from labrpc.errors import CodeFault
 from labrpc.wire.journal import Delivered, Sent
-from labrpc.wire.journal_search import call_events
+from labrpc.wire.journal_search import call_events, naming
 from tester.clusters.clerks import Clerk, Clerks
 from tester.clusters.commit_cuts import MessageCut
 from tester.clusters.shard_cluster import PATIENCE, STORE, ShardCluster
 from tester.judge.clerk_rules import CERTAIN_NO_KEY
 from tester.judge.control_results import RESULT_TYPES
+from tester.judge.graded_rules import COMMIT_ASKS
 from tester.judge.history_clock import host_of
 from tester.judge.linearizability import JUSTIFIED_CONFLICT, SERIALIZABLE, NotLinearizable, Refutation
 from tester.judge.shard_rules import ShardRules
@@ -40,11 +42,25 @@ class ClerkDied(Exception):
 class TxnClerk(Clerk):
     """A handle on one client with transactions. An operation raises `ClerkDied` if the clerk crashes during it."""
 
+    _clerks: _TxnClerks
+
     def commit(self, expected: Mapping[str, int], writes: Mapping[str, str]) -> str:
         """Commits `writes` if the keys have the `expected` versions. Returns COMMITTED, STALE or CONFLICT."""
         asked = TxnInput("commit", expected=tuple(expected.items()), writes=tuple(writes.items()))
+        replies = self._clerks.replies_by_host[self.name]
         outcome: str = self._do("commit", asked, dict(expected), dict(writes))
+        if expected and self._clerks.replies_by_host[self.name] == replies:
+            self._report_commit_without_reply(outcome)
         return outcome
+
+    def _report_commit_without_reply(self, outcome: str) -> None:
+        coordinator = self._clerks.coordinator
+        text = (
+            f"{host_title(self.name)}'s commit() returned {outcome}, but no group sent the clerk a reply during that "
+            "call; commit() must send the transaction to the groups, and wait for a reply"
+        )
+        verdict = COMMIT_ASKS.broken(text, self.name)
+        coordinator.rule_broken(naming(verdict, coordinator.journal, call_events(coordinator.running_task.control)))
 
     def _do(self, control: str, asked: KvInput | TxnInput, *args: Any) -> Any:
         history, coordinator = self._clerks.history, self._clerks.coordinator
@@ -83,7 +99,14 @@ class _TxnClerks(Clerks):
         """When each request of a clerk was sent, by message number."""
         self._longest_ns = 0
         """The longest time that any request of a clerk has spent in the network and in its handler."""
+        self.replies_by_host: Counter[str] = Counter()
+        """How many replies the groups have sent to each host."""
         cluster.journal.subscribe(self._time_request, [Sent, Delivered])
+        cluster.journal.subscribe(self._count_reply, [Sent])
+
+    def _count_reply(self, event: Sent) -> None:
+        if event.reply_to and group_of(event.source):
+            self.replies_by_host[event.target] += 1
 
     def _time_request(self, event: Sent | Delivered) -> None:
         if isinstance(event, Sent) and is_clerk(event.source):

@@ -109,6 +109,17 @@ FROZEN_SAYS_SO = Rule(
     kind="advice",
     part="5A",
 )
+SHARD_WAITS = Rule(
+    "shard-waits",
+    "A `get` or `put` call waits for the group that owns the key's shard. A group that has never been given the "
+    "shard does not serve the call.",
+    "handout 5A",
+    kind="safety",
+    part="5A",
+    shows="risk",
+    observes="A group other than group 1 answers a `get` or `put` request with `OK`, `NO_KEY` or `VERSION`.",
+    infers="That the group lacks the shard, because no `install` request for that shard was sent to the group.",
+)
 NO_LOST_PUT = Rule(
     "no-lost-put",
     "A reply never shows an older version of a key than an earlier reply has shown.",
@@ -183,7 +194,8 @@ class ShardRules:
         """shard -> its `_Operation.frozen`. Operations share these dicts, so they are replaced, not changed."""
         self._states: dict[tuple[int, int], list[Any]] = {}
         """(shard, number) -> the states that freezes were answered with."""
-        self._installed: set[tuple[int, int]] = set()
+        self._installed: dict[tuple[int, int], Move] = {}
+        """(shard, number) -> the install that was answered with OK."""
         self._deleted: set[tuple[int, int]] = set()
         self.old_installs: list[Move] = []
         """The outdated installs that were answered with OK. Only a get shows whether such an install took effect."""
@@ -230,6 +242,10 @@ class ShardRules:
     def has_installed(self, shard: int, number: int) -> bool:
         """Whether a group has installed `shard` for the configuration with this number."""
         return (shard, number) in self._installed
+
+    def installs_for(self, number: int) -> list[Move]:
+        """Returns the installs that groups have accepted for the configuration with this number."""
+        return [install for install in self._installed.values() if install.number == number]
 
     def has_lost_its_state(self, shard: int, number: int) -> bool:
         """Whether the latest freeze with this number returned another state than the first, as after a delete."""
@@ -338,7 +354,7 @@ class ShardRules:
         if _is_ignored(move, highest):
             return
         if move.kind == INSTALL:
-            self._installed.add(change)
+            self._installed[change] = move
         elif move.kind == FREEZE:
             frozen = self._frozen.get(move.shard, {})
             if move.group not in frozen or frozen[move.group].move.number < move.number:
@@ -363,6 +379,7 @@ class ShardRules:
         name = event.method.removeprefix("KV.")
         if name == "put" and self._last_put.get(event.target, operation) is not operation:
             return  # the put is over, so a table of duplicates may answer it with the newer put's result (§8)
+        self._check_was_given(operation, event, err)
         self._check_not_frozen(operation, event, err)
 
         version = _version_named(reply if name == "get" else request, err)
@@ -373,6 +390,16 @@ class ShardRules:
             self._check_not_older(operation, event, err, version)
         if err == "OK":
             self._record_version(operation.key, version + 1 if name == "put" else version, event)
+
+    def _check_was_given(self, operation: _Operation, answer: Sent, err: str) -> None:
+        group, shard = group_of(answer.source), shard_of(operation.key)
+        if group == _FIRST_GROUP or (group, shard) in self._installs:
+            return
+        text = (
+            f"{_answered_with(operation, answer)} {err}, though the group was sent no install request for shard "
+            f"{shard} (only group 1 starts with shards, and a group must answer WRONG_GROUP for an absent shard)"
+        )
+        self._violation(SHARD_WAITS, answer, shard, text, key=operation.key)
 
     def _check_not_frozen(self, operation: _Operation, answer: Sent, err: str) -> None:
         group, shard = group_of(answer.source), shard_of(operation.key)

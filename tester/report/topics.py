@@ -94,6 +94,7 @@ TOPICS: dict[str, Topic] = {
     **_rows(_WRONG, "one-owner", "installs-what-froze", "delete-after-install", "deleted-in-time", "no-lost-put"),
     **_rows(_WRONG, "only-old-is-old", "old-is-refused", "frozen-refuses", "frozen-says-so", "no-stray-request"),
     **_rows(_WRONG, "shard-waits", "move-answers", "right-configuration", "serializable", "justified-conflict"),
+    "commit-asks": _WRONG,
     # MapReduce
     **_rows(_STUCK, "tasks-go-on", "job-ends", "workers-leave"),
     **_rows(_WRONG, "workers-pause", "whole-files", "output-files", "key-once", "right-lines", "all-keys"),

@@ -20,6 +20,7 @@ from tester.judge.shard_rules import (
     OLD_IS_REFUSED,
     ONE_OWNER,
     ONLY_OLD_IS_OLD,
+    SHARD_WAITS,
     ShardRules,
 )
 from tests.harness.verdicts import golden
@@ -295,3 +296,21 @@ def test_the_retry_of_an_older_put_does_not_end_the_newer_one():
     wire.request("put", id=1)
     wire.answer(newer, "OK")
     assert wire.broken == [FROZEN_REFUSES]
+
+
+@pytest.mark.parametrize(
+    ("moves", "err", "broken"),
+    [
+        pytest.param([], "NO_KEY", [SHARD_WAITS], id="it serves the get"),
+        pytest.param([], "WRONG_GROUP", [], id="it refuses the get"),
+        pytest.param([MOVE[0], ("install", 3, 2)], "NO_KEY", [SHARD_WAITS], id="another group was given the shard"),
+        pytest.param([MOVE[0], ("install", 2, 2, "WRONG_LEADER")], "NO_KEY", [], id="an install may have taken effect"),
+    ],
+)
+def test_a_new_group_serves_only_a_shard_that_it_was_given(moves, err, broken):
+    wire = Wire()
+    for move in moves:
+        wire.move(*move)
+    wire.call("get")
+    wire.answer(wire.send("c0", "2.0", "KV.get", {"key": "k"}), err, version=0)
+    assert wire.broken == broken
