@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import bisect
+
 import pytest
 
 from tester.testing import (
@@ -25,11 +27,11 @@ from tester.testing import (
     Keys,
     about,
     busy_clerks,
+    change_with_lost_messages,
     described,
     force_snapshots,
     key_in,
     latest_answer,
-    latest_crash,
     latest_request,
     latest_result,
     latest_snapshot,
@@ -65,12 +67,17 @@ def to_and_fro(cluster, shard: int) -> None:
 
 @part("5A", points=2)
 def test_store_configuration(shard_cluster):
-    """Another controller reads what the first has stored. A configuration that skips a number is refused."""
+    """Another controller reads what the first has stored, before and after a change. A skipped number is refused."""
     cluster = shard_cluster(groups=1)
     first = cluster.configuration
-    found = cluster.new_controller().current()
-    with cluster.examining():
-        assert found == first, f"a second controller reads {described(found)}, but {described(first)} was stored"
+    reader = cluster.new_controller()
+
+    def read_elsewhere() -> None:
+        found, stored = reader.current(), cluster.configuration
+        with cluster.examining():
+            assert found == stored, f"a second controller reads {described(found)}, but {described(stored)} was stored"
+
+    read_elsewhere()
     third = Configuration(3, first.shards, first.groups)
     is_changed = cluster.controller.change_to(third)
     with cluster.examining(cluster.latest_call(), latest_result("current")):
@@ -80,6 +87,7 @@ def test_store_configuration(shard_cluster):
         )
     cluster.demand_current([first], "after change_to() has refused configuration 3")
     cluster.change_to(first.moved(0, 1))
+    read_elsewhere()
 
 
 @part("5A", points=3)
@@ -94,10 +102,12 @@ def test_one_group(shard_cluster):
     clerk.demand(clerk.put(key_in(0), "x", 0) in ("VERSION", "MAYBE"), "expected VERSION because the key has version 1")
     for leader in cluster.leaders(1)[:1]:
         cluster.network.partition([leader], [name for name in cluster.group(1) if name != leader])
+    keys.put([0], clerk=cluster.clerk())  # the first clerk still asks the old leader, which has missed this put
     keys.check()
 
 
 @part("5A", points=4)
+@about(SHARD_MOVED)
 def test_group_joins(shard_cluster):
     """Half of the shards move to a new group. While it is down, its keys wait and the others answer."""
     cluster = shard_cluster()
@@ -105,16 +115,9 @@ def test_group_joins(shard_cluster):
     join(cluster, 2)
     keys.check()
     cluster.crash_group(2)
-    waiting = keys.check_aside(11)
     keys.check(cluster.shards_of(1))
+    waiting = keys.check_aside(11)
     cluster.sleep(0.5)
-    if waiting.done:
-        with cluster.examining(waiting, latest_crash(), key=key_in(11)):
-            raise SHARD_WAITS.failed(
-                "get() returned for a key of shard 11 while group 2, which owns that shard, was down; the call must "
-                "wait for the shard's owner",
-                shard=11,
-            )
     cluster.start_group(2)
     waiting.join()
 
@@ -125,7 +128,8 @@ def test_moved_shards_are_freed(shard_cluster):
     """After a move, the snapshots of two groups together are hardly larger than that of one was.
 
     The test adds up the sizes of the largest snapshot in each group, and compares the sum with the size of a snapshot
-    from before the move (requirement 11).
+    from before the move (requirement 11). It first holds up the move of an empty shard, to see when the configuration
+    is published (requirement 3).
     """
     cluster = shard_cluster(max_raft_state=MAX_RAFT_STATE)
     clerk = cluster.clerk()
@@ -134,7 +138,7 @@ def test_moved_shards_are_freed(shard_cluster):
         put_alone(clerk, key, value, 0)
     force_snapshots(cluster, clerk, 0)
     before = len(cluster.snapshot("1.0"))
-    cluster.start_group(2)
+    move_step_by_step(cluster, 3)
     cluster.change_to(cluster.moved([7, 11], 2))
     for shard in (0, 11):
         force_snapshots(cluster, clerk, shard)
@@ -150,6 +154,22 @@ def test_moved_shards_are_freed(shard_cluster):
             clerk.get(key) == (value, 1, "OK"),
             "expected the value (version 1) that was written before the shards moved",
         )
+
+
+def move_step_by_step(cluster, shard: int) -> None:
+    """Lets group 2 start and take `shard`. Reads the configuration while the install waits, and then the delete."""
+    new = cluster.moved([shard], 2)
+    change = cluster.spawn(cluster.change_to, new)
+    cluster.wait_until(lambda: cluster.rules.has_frozen_for(new.number), within=10)
+    cluster.sleep(0.2)
+    cluster.check_early_publication(new)
+    cluster.network.partition([cluster.controller.name], cluster.group(1))
+    cluster.start_group(2)
+    cluster.wait_until(lambda: cluster.rules.has_installed(shard, new.number), within=10)
+    cluster.sleep(0.2)
+    cluster.check_early_publication(new)
+    cluster.network.heal()
+    change.join()
 
 
 @part("5A", points=3)
@@ -192,8 +212,10 @@ def test_joins_and_leaves(shard_cluster):
 @part("5A", points=3)
 @about(ONE_OWNER, INSTALLS_WHAT_FROZE, DELETE_AFTER_INSTALL, SHARD_MOVED, SHARD_DELETED)
 def test_joins_and_leaves_unreliable(shard_cluster):
-    """The same, with losses."""
-    joins_and_leaves(shard_cluster(groups=3, reliable=False))
+    """The same, with losses. Then each message of a change that moves no shard is lost in turn."""
+    cluster = shard_cluster(groups=3, reliable=False)
+    joins_and_leaves(cluster)
+    change_with_lost_messages(cluster)
 
 
 @part("5A", points=3)
@@ -230,13 +252,14 @@ def test_groups_answer_while_others_are_down(shard_cluster):
 def test_shards_answer_while_others_move(shard_cluster):
     """A change is stuck, since the new group has not started. The shards that stay answer gets and puts.
 
-    Two puts and two gets may take 20 s in total (requirement 9). Another change is stuck for 30 s. The controller and a
-    clerk keep waiting, and the shard stays frozen.
+    Two puts and two gets may take 20 s in total (requirement 9). Another change is stuck for 30 s. The controller and
+    two clerks keep waiting, and the shard stays frozen.
     """
     cluster = shard_cluster()
     keys = Keys(cluster, SOME)
     change = cluster.spawn(lambda: cluster.change_to(cluster.moved([7, 11], 2)))
     cluster.sleep(0.3)
+    cluster.wait_until(lambda: cluster.rules.has_frozen_for(2), within=10)
 
     def use_staying_shards():
         keys.put([0, 5])
@@ -262,19 +285,23 @@ def test_shards_answer_while_others_move(shard_cluster):
         change = cluster.spawn(cluster.change_to, new)
         cluster.wait_until(lambda: cluster.rules.has_frozen_for(new.number), within=10)
         put = cluster.spawn(keys.put)
-        silence = cluster.spawn(keep_from_group_1, cluster, keys.clerk)
+        reader = cluster.clerk()
+        get = cluster.spawn(reader.get, key_in(7, "absent"))
+        silence = cluster.spawn(keep_from_group_1, cluster, keys.clerk, reader)
     silence.join()
+    cluster.network.heal()
     cluster.start_group(2)
     change.join()
     put.join()
+    get.join()
     keys.check()
 
 
-def keep_from_group_1(cluster, clerk) -> None:
-    """For the first half of a long fault, `clerk` gets no reply from group 1. In the second half, it gets refusals."""
-    cluster.network.partition([clerk.name], cluster.group(1))
+def keep_from_group_1(cluster, writer, reader) -> None:
+    """Keeps two clerks from reaching group 1. In the second half of a long fault, `writer` gets refusals instead."""
+    cluster.network.partition([writer.name, reader.name], cluster.group(1))
     cluster.sleep(LONG_FAULT / 2)
-    cluster.network.heal()
+    cluster.network.partition([reader.name], cluster.group(1))
 
 
 def clerks_during_changes(cluster, clerks: int) -> None:
@@ -402,23 +429,47 @@ def test_groups_restart_during_changes(shard_cluster):
 
 
 @part("5A", points=3)
+@about(SHARD_WAITS)
 def test_waiting_clerk_is_patient(shard_cluster):
-    """A new group serves no shard. A clerk that it refuses again and again pauses between its requests."""
+    """A new group serves no shard. Clerks that it refuses again and again pause between their requests.
+
+    A get waits for 6 s, and a put for the last 4 s of them. For the last 2 s, the group has no leader.
+    """
     cluster = shard_cluster(latency=0.0005)
     cluster.start_group(2)
     cluster.crash_group(1)
     cluster.wait_until(lambda: cluster.leaders(2), within=5, every=0.2)
-    clerk = cluster.misled_clerk(2)
-    waiting = cluster.spawn(lambda: clerk.get(key_in(7)))
-    cluster.sleep(2)
-    clerk.demand(
-        not waiting.done,
-        "but the test directed this clerk to group 2, which has never had shard 7 and must answer WRONG_GROUP",
-    )
-    with cluster.examining(latest_request(by=clerk.name), waiting):
-        assert clerk.requests <= MOST_REQUESTS, (
-            f"a clerk that waits for a shard sent {clerk.requests} requests in 2 s, but the limit is {MOST_REQUESTS}"
-        )
+    times_by_clerk = {}
+
+    def note_request(message) -> None:
+        if message.source in times_by_clerk:
+            times_by_clerk[message.source].append(message.at)
+
+    def keep_waiting() -> None:
+        cluster.sleep(2)
+        for name, times in times_by_clerk.items():
+            requests = most_within(times, 2)
+            with cluster.examining(latest_request(by=name)):
+                assert requests <= MOST_REQUESTS, (
+                    f"a clerk that waits for a shard sent {requests} requests in 2 s, but the limit is {MOST_REQUESTS}"
+                )
+
+    cluster.on_message(note_request)
+    for operation in (lambda clerk: clerk.get(key_in(7)), lambda clerk: clerk.put(key_in(7), "x", 0)):
+        clerk = cluster.misled_clerk(2)
+        times_by_clerk[clerk.name] = []
+        cluster.spawn(operation, clerk)
+        keep_waiting()
+    # Followers refuse at once, whereas a crashed server would make the clerks wait for their timeouts.
+    cluster.crash_group(2)
+    cluster.network.partition(*([server] for server in cluster.group(2)))
+    cluster.start_group(2)
+    keep_waiting()
+
+
+def most_within(times: list[float], seconds: float) -> int:
+    """Returns the largest number of the sorted `times` that lie within any period of `seconds`."""
+    return max((bisect.bisect_left(times, time + seconds) - place for place, time in enumerate(times)), default=0)
 
 
 @part("5A", points=4)

@@ -40,26 +40,19 @@ def other_group(cluster) -> int:
 def test_changes_wait_for_a_group(shard_cluster):
     """A join and a leave wait for a group that is down, and end when it is back.
 
-    Then a controller crashes after a freeze, and its successor cannot reach the groups for 30 s.
+    Then a controller crashes after a freeze, and so does its successor during `recover`. The third controller cannot
+    reach the groups for 30 s.
     """
     cluster = shard_cluster()
     keys = Keys(cluster, MOVING)
     joined = cluster.moved(MOVING, 2)
     for new in (joined, joined.left([2])):
         cluster.crash_group(2)
-        change = cluster.spawn(cluster.controller.change_to, new)
+        change = cluster.spawn(cluster.change_to, new)
         cluster.sleep(3)
-        with cluster.examining(change):
-            assert not change.done, (
-                f"change_to() returned {change.join()} while group 2 was down; change_to() must wait for the group"
-            )
+        cluster.check_early_publication(new)
         cluster.start_group(2)
-        is_changed = change.join()
-        with cluster.examining(change):
-            assert is_changed, (
-                "change_to() returned False, expected True because group 2 is back and no other controller is active"
-            )
-        cluster.demand_current([new], "after change_to() has returned True")
+        change.join()
         keys.check()
     SHARD_MOVED.demand(cluster)
     cluster.close()
@@ -75,6 +68,10 @@ def recover_late(cluster) -> None:
         cluster.spawn(cluster.controller.change_to, new)
         has_begun = cluster.wait_until(lambda: cluster.rules.has_frozen_for(new.number), within=10)
         cluster.crash(cluster.controller.name)
+        successor = cluster.new_controller()
+        cluster.spawn(successor.recover)
+        cluster.sleep(0.5)  # it cannot finish, because group 2 is down
+        cluster.crash(successor.name)
         cluster.controller = cluster.new_controller()
         cluster.network.partition(cluster.group(1), [cluster.controller.name])
         recovery = cluster.spawn(cluster.controller.recover)

@@ -16,6 +16,7 @@ from tester.testing import (
     about,
     busy_clerks,
     change_until_cut_off,
+    change_with_lost_messages,
     described,
     latest_result,
     long_fault,
@@ -43,7 +44,7 @@ def elsewhere(cluster, *shards: int):
     return cluster.moved(shards, 3 - cluster.configuration.shards[shards[0]])
 
 
-def rivals(cluster) -> None:
+def rivals(cluster) -> Keys:
     cluster.start_group(2)
     keys = Keys(cluster, [SHARD, OTHER])
     controllers = [cluster.new_controller() for _ in range(3)]
@@ -65,18 +66,47 @@ def rivals(cluster) -> None:
         cluster.demand_current(wanted, "after three controllers have each tried a change")
         keys.put()
     keys.check()
+    return keys
+
+
+def allies(cluster) -> None:
+    """Two controllers want the same change, and a third recovers it, while the shard's new group is down."""
+    first, second, new = cluster.controller, cluster.new_controller(), elsewhere(cluster, SHARD)
+    second.recover()
+
+    def change(controller) -> None:
+        said = controller.change_to(new)
+        demand_honesty(cluster, controller, said, new, controller.current())
+
+    cluster.crash_group(new.shards[SHARD])
+    tasks = [cluster.spawn(change, first)]
+    cluster.wait_until(lambda: cluster.rules.has_frozen_for(new.number), within=10)
+    tasks += [cluster.spawn(change, second), cluster.spawn(cluster.take_over, new)]
+    cluster.sleep(0.5)
+    cluster.start_group(new.shards[SHARD])
+    for task in tasks:
+        task.join()
+    cluster.take_over(new)
 
 
 @part("5C", points=10)
 def test_rival_controllers(shard_cluster):
-    """Three controllers want different successors of one configuration. One of them wins."""
-    rivals(shard_cluster())
+    """Three controllers want different successors of one configuration. One of them wins.
+
+    Then three controllers work on the same change.
+    """
+    cluster = shard_cluster()
+    keys = rivals(cluster)
+    allies(cluster)
+    keys.check()
 
 
 @part("5C", points=10)
 def test_rival_controllers_unreliable(shard_cluster):
-    """The same, with losses."""
-    rivals(shard_cluster(reliable=False))
+    """Three controllers compete, with losses. Then one controller without a rival loses each message in turn."""
+    cluster = shard_cluster(reliable=False)
+    rivals(cluster)
+    change_with_lost_messages(cluster)
 
 
 @part("5C", points=5)

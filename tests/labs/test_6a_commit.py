@@ -12,6 +12,7 @@ import itertools
 import pytest
 
 from tester.testing import (
+    COMMIT_ASKS,
     COMMITS_IN_TIME,
     FOR_LONG_WAITS,
     INTERRUPTED_COMMIT,
@@ -90,6 +91,7 @@ def test_commit_across_groups(txn_cluster):
 
 
 @part("6A", points=5)
+@about(COMMIT_ASKS)
 def test_stale_versions(txn_cluster):
     """One key at a time has another version than expected: an older or a newer one, or none. Nothing is written."""
     cluster = two_groups(txn_cluster)
@@ -124,7 +126,10 @@ def test_transfers(txn_cluster):
 @part("6A", points=5)
 @about(INTERRUPTED_COMMIT)
 def test_write_skew(txn_cluster):
-    """Two commits read two keys, and each writes another one. One is cut off briefly at each step in turn."""
+    """Two commits read two keys, and each writes another one. One is cut off briefly at each step in turn.
+
+    Then the rival uses one key at a time, so that it can also finish while the groups are parted.
+    """
     bank = Bank(two_groups(txn_cluster), SHARDS[:2])
     for cut, (its, other) in itertools.product(Cut, (bank.accounts, bank.accounts[::-1])):
         for commit in bank.cut_off_commits(only=its, cut=cut):
@@ -133,13 +138,62 @@ def test_write_skew(txn_cluster):
             commit.returns()
             rival.join()
 
+    def write_one_and_read_the_other(commit, written: str, read: str) -> None:
+        bank.clerk.commit({written: commit.expected[written]}, {written: commit.rewritten[written]})
+        bank.clerk.get(read)
+
+    for its, other in (bank.accounts, bank.accounts[::-1]):
+        for commit in bank.cut_off_commits(only=its, cut=Cut.BETWEEN_GROUPS):
+            rival = bank.cluster.spawn(write_one_and_read_the_other, commit, other, its)
+            bank.cluster.wait_until(lambda rival=rival: rival.done, within=0.4)
+            commit.returns()
+            rival.join()
+
 
 @part("6A", points=6)
+@about(INTERRUPTED_COMMIT)
 def test_gets_and_puts_beside_transactions(txn_cluster):
-    """Two clerks get and put the accounts between which two others move money."""
-    bank = Bank(two_groups(txn_cluster), SHARDS)
+    """Gets, and then puts, meet a transfer that is cut off briefly at each step in turn.
+
+    Then the answers to a put are lost. At the end, two clerks get and put accounts while two others move money.
+    """
+    cluster = two_groups(txn_cluster)
+    pair = Bank(cluster, SHARDS[:2], "b")
+    for meet in (read_each_after_the_other, put_without_a_get):
+        for cut in (Cut.REQUEST, Cut.BETWEEN_GROUPS):
+            for commit in pair.cut_off_commits(cut=cut):
+                meeting = cluster.spawn(meet, pair, commit)
+                cluster.wait_until(lambda meeting=meeting: meeting.done, within=0.2)
+                commit.returns()
+                meeting.join()
+    lose_the_answers_to_a_put(pair)
+    bank = Bank(cluster, SHARDS)
     with bank.busy(2, audits=0, puts=2, pause=0.05):
-        bank.cluster.sleep(0.5)
+        cluster.sleep(0.5)
+
+
+def read_each_after_the_other(bank, _commit) -> None:
+    first, second = bank.accounts
+    for key in (first, second, first):
+        bank.clerk.get(key)
+
+
+def put_without_a_get(bank, commit) -> None:
+    key = bank.accounts[-1]
+    bank.clerk.put(key, commit.rewritten[key], commit.expected[key])
+
+
+def lose_the_answers_to_a_put(bank) -> None:
+    """The put may take effect unnoticed, so a refusal of its next attempt proves nothing."""
+    cluster, key = bank.cluster, bank.accounts[0]
+    versions, balances = bank.read(bank.clerk, [key])
+    for server in cluster.group(1):
+        cluster.network.cut(server, bank.clerk.name)
+    put = cluster.spawn(bank.clerk.put, key, bank.value(balances[key]), versions[key])
+    cluster.sleep(0.2)
+    cluster.network.heal()
+    put.join()
+    bank.check()
 
 
 @part("6A", points=4)
@@ -232,7 +286,10 @@ def test_contention_ends(txn_cluster):
 @part("6A", points=6)
 @about(JUSTIFIED_CONFLICT)
 def test_transfers_unreliable(txn_cluster):
-    """Commits without a rival, and then transfers, over a network that loses, delays and doubles messages."""
+    """Commits without a rival, and then transfers, over a network that loses, delays and doubles messages.
+
+    At the end, a copy of a commit's first request arrives after the commit, and another commit uses the same key.
+    """
     cluster = two_groups(txn_cluster)
     bank = Bank(cluster, SHARDS)
     cluster.network.reliable = False
@@ -242,12 +299,33 @@ def test_transfers_unreliable(txn_cluster):
         bank.demand(bank.clerk, dict.fromkeys(keys, 0), dict.fromkeys(keys, "x"), "COMMITTED")
     with bank.busy(3):
         cluster.sleep(2.5)
+    cluster.network.reliable = True
+    cluster.network.duplicate(0)
+    commit_after_a_late_request(bank)
+
+
+def commit_after_a_late_request(bank) -> None:
+    """The first commit only reads, so its late request still has the right version and may lock the key again."""
+    cluster, clerk, key = bank.cluster, bank.clerk, key_in(SHARDS[0], "late")
+    clerk.get(key)  # the clerk knows the leader now
+    requests = clerk.requests
+    cluster.network.echo(clerk.name, 0.5)
+    check = cluster.spawn(bank.demand, clerk, {key: 0}, {}, "COMMITTED")
+    cluster.wait_until(lambda: clerk.requests > requests, within=1, every=0.001)
+    cluster.network.echo(clerk.name, 0)
+    check.join()
+    cluster.sleep(1)
+    bank.demand(clerk, {key: 0}, {key: "x"}, "COMMITTED")
 
 
 @part("6A", points=4)
 def test_leaders_fail_in_transfers(txn_cluster):
-    """The leader of a drawn group is cut off or crashes, twice, while transfers go on."""
+    """The leader of a drawn group is cut off or crashes, twice, while transfers go on.
+
+    As soon as both groups have a leader again, a transfer within each of them must commit in 10 s (requirement 5).
+    """
     cluster = two_groups(txn_cluster)
+    undisputed = [Bank(cluster, (shard, shard), "b") for shard in SHARDS[:2]]
     with Bank(cluster, SHARDS).busy(2, puts=1, pause=0.3):
         for _ in range(2):
             cluster.sleep(cluster.random.between(0.1, 0.3))
@@ -259,6 +337,9 @@ def test_leaders_fail_in_transfers(txn_cluster):
             cluster.start_group(group)
             for server in cluster.group(group):
                 cluster.network.connect(server)
+        cluster.wait_until(lambda: cluster.leaders(1) and cluster.leaders(2), within=10)
+        for transfer in [cluster.spawn(bank.goes_on, "commit") for bank in undisputed]:
+            transfer.join()
 
 
 @part("6A", points=5)

@@ -46,12 +46,20 @@ def swap(cluster, shard: int) -> None:
 @part("6B", points=12)
 @about(INTERRUPTED_COMMIT)
 def test_clerk_dies_at_each_request(txn_cluster):
-    """A clerk dies at the first step of a commit, the next one at the second, and so on. Others go on."""
+    """A clerk dies at the first step of a commit, the next one at the second, and so on. Others go on.
+
+    At the end, a clerk dies in a commit of six keys.
+    """
     bank = bank_in_two_groups(txn_cluster)
     for cut, kind in itertools.product(Cut, ("get", "commit")):
         for commit in bank.cut_off_commits(cut=cut):
             commit.dies()
             bank.goes_on(kind)
+    # In the suggested protocol, the clerk has locked all six keys when it sends its seventh request.
+    large = Bank(bank.cluster, range(6), "b")
+    CutOffCommit(large, bank.cluster.clerk(), 7).dies()
+    large.goes_on("commit", uses_all=True)
+    large.check()
 
 
 @part("6B", points=12)

@@ -99,7 +99,7 @@ def changed(tmp_path, file: str, before: str, after: str):
         ),
         (
             "test_changes_wait_for_a_group",
-            "was down",
+            "after change_to() has returned True",
             (CONTROLLER, "            self._finish(current, new)", "            pass"),
         ),
     ],
