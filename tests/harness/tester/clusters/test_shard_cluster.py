@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import contextlib
+import dataclasses
 import json
 import shutil
 
@@ -12,9 +14,10 @@ from tester.clusters.about.subject import SUBJECT_OCCURS
 from tester.clusters.run import Options, Run
 from tester.clusters.shard_cluster import ShardCluster
 from tester.clusters.shard_traffic import Keys, key_in, put_at_the_leaders
+from tester.engine.graded import graded_test
 from tester.instructor.samples.planted_changes import ChangedSolution, Replacement
 from tester.judge.clerk_rules import CERTAIN_VERSION
-from tester.judge.graded_rules import DELETED_IN_TIME, NOT_LEFT_FROZEN
+from tester.judge.graded_rules import DELETED_IN_TIME, NOT_LEFT_FROZEN, RIGHT_CONFIGURATION
 from tester.judge.shard_rules import (
     DELETE_AFTER_INSTALL,
     FROZEN_REFUSES,
@@ -23,6 +26,7 @@ from tester.judge.shard_rules import (
     OLD_IS_REFUSED,
     ONE_OWNER,
     ONLY_OLD_IS_OLD,
+    SHARD_WAITS,
 )
 from tester.report.compose.evidence import Evidence
 from tester.report.compose.report import Report
@@ -56,6 +60,9 @@ pytestmark = pytest.mark.slow
         ("whole-group-frozen", "test_shards_answer_while_others_move", ASSERTION),
         ("clerk-never-pauses", "test_waiting_clerk_is_patient", ASSERTION),
         ("same-number-taken-for-won", "test_rival_controllers", ASSERTION),
+        ("every-group-starts-with-all-shards", "test_waiting_clerk_is_patient", SHARD_WAITS),
+        ("published-before-the-moves", "test_moved_shards_are_freed", NOT_LEFT_FROZEN),
+        ("loser-moves-its-own-shards", "test_rival_controllers", RIGHT_CONFIGURATION),
     ],
     ids=lambda value: getattr(value, "name", value),
 )
@@ -70,6 +77,27 @@ def test_a_mistake_is_named(tmp_path, mutant, test, rule):
 def test_a_forgotten_put_is_caught_whichever_server_the_clerk_asks_first(tmp_path, mutant, seed):
     error = attempt("test_put_across_a_move", seed, solution=plant_mutant(mutant, tmp_path))
     assert_breaks(Verdict.of(error), CERTAIN_VERSION)
+
+
+def test_a_recovery_that_hangs_is_not_blamed_on_the_clerk_that_waits_for_it(tmp_path):
+    before = "            self._finish(current, begun.configuration)\n"
+    hangs = f"            import time; time.sleep(999)\n{before}"
+    ChangedSolution("stuck", ROOT, "", [Replacement("shardkv/controller.py", before, hangs)]).write(tmp_path)
+
+    def wait_for_a_frozen_shard(shard_cluster):
+        cluster = shard_cluster()
+        keys, new = Keys(cluster, [7]), cluster.moved([7], 2)
+        cluster.spawn(cluster.controller.change_to, new)
+        cluster.wait_until(lambda: cluster.rules.has_frozen_for(new.number), within=10)
+        cluster.crash(cluster.controller.name)
+        cluster.start_group(2)
+        keys.check_aside(7)
+        cluster.sleep(1)
+        cluster.take_over(new)
+
+    test = dataclasses.replace(graded_test("test_one_group"), _function=wait_for_a_frozen_shard)
+    with contextlib.closing(Run(1, Options(solution=tmp_path))) as run:
+        assert Verdict.of(test.attempt(run)).facts["call"] == "recover"
 
 
 def test_a_clerk_that_reaches_only_the_leaders_is_stopped_when_a_leader_changes(shard_cluster):

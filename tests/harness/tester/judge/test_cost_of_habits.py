@@ -16,7 +16,7 @@ from tester.engine.graded import all_tests
 from tester.engine.run_spec import RunSpec
 from tester.instructor.samples.planted_changes import Replacement
 from tester.judge.clerk_rules import JUSTIFIED_MAYBE
-from tester.judge.graded_rules import MOVE_ANSWERS
+from tester.judge.graded_rules import COMMIT_ASKS, MOVE_ANSWERS
 from tester.judge.linearizability import JUSTIFIED_CONFLICT, SERIALIZABLE
 from tester.judge.shard_rules import (
     FROZEN_REFUSES,
@@ -177,3 +177,9 @@ def test_a_needless_conflict_does_not_hide_a_history_that_is_not_serializable(tm
     abort_writes = "txnkv/ledger.py", "if args.commits and lock.value is not None:", "if lock.value is not None:"
     solution = with_mistake(with_mistake(TRANSACTIONS, *ABORTS_EVERY_THIRD), *abort_writes).write([], tmp_path)
     assert outcome(solution, "test_commit_across_groups") == (SERIALIZABLE.name, {JUSTIFIED_CONFLICT.name})
+
+
+def test_a_commit_must_wait_for_a_reply_unless_it_names_no_key(tmp_path):
+    solution = plant_mutant("stale-from-the-clerks-memory", tmp_path)
+    assert outcome(solution, "test_stale_versions")[0] == COMMIT_ASKS.name
+    assert outcome(solution, "test_commit_across_groups") == ("", set())
