@@ -422,7 +422,7 @@ class ShardRules:
         group, shard = group_of(answer.source), shard_of(operation.key)
         result = f"version {version}" if version else err
         text = (
-            f"{_answered_with(operation, answer)} {result}, though group {known.group} had answered with "
+            f"{_answered_with(operation, answer)} {result}, though an answer of group {known.group} had shown "
             f"version {known.version} at {seconds(known.at)} (a key's version never decreases)"
         )
         # The group's latest step of a move is the likeliest place where it lost the put.
