@@ -228,13 +228,13 @@ class RaftRun:
     def shrunk_without_snapshot(self, server: str) -> Note | None:
         """Returns the first save of `server` that has no snapshot and shrinks its Raft state by over half."""
         for before, note in pairwise(self.notes(server, "save")):
-            if note.state_size < before.state_size // 2 and note.snapshot_size < 0:
+            if note.state_size < before.state_size // 2 and not note.has_snapshot:
                 return note
         return None
 
     def has_snapshot(self, server: str, order: int) -> bool:
         """Whether `server` had saved a snapshot before event `order`."""
-        return any(note.snapshot_size >= 0 and note.order < order for note in self.notes(server, "save"))
+        return any(note.has_snapshot and note.order < order for note in self.notes(server, "save"))
 
     def notes(self, server: str, *kinds: str) -> Iterator[Note]:
         return (note for note in self.trace.notes if note.host == server and note.kind in kinds)

@@ -193,6 +193,11 @@ class Note:
     verb: str = "applies"
     """What was seen of the entry, if `kind` is "apply". A student's service may never take it out of `apply_ch`."""
 
+    @property
+    def has_snapshot(self) -> bool:
+        """Whether a snapshot was saved or read. Many Rafts pass b"" to every save until they have one."""
+        return self.snapshot_size > 0
+
 
 @dataclass(slots=True)
 class Interval:

@@ -61,7 +61,7 @@ def other_snapshot_than_saved(run: Case) -> Iterator[Clue]:
     saves = [note for note in run.notes(leader, "save") if note.snapshot_size >= 0 and note.order < sent.message.order]
     size = saves[-1].snapshot_size if saves else 0
     if size != sent.size:
-        saved = f"the leader's last saved snapshot has {size} bytes" if saves else "the leader had saved no snapshot"
+        saved = f"the leader's last saved snapshot has {size} bytes" if size else "the leader had no saved snapshot"
         yield Clue(
             f"leader {leader} sent a snapshot of {sent.size} bytes for index {sent.last} at "
             f"{seconds(sent.message.sent)}, but {saved}",

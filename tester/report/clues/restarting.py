@@ -111,7 +111,7 @@ def _last_saves(run: RaftRun, server: str, incarnation: Incarnation) -> tuple[st
     if saves:
         last = saves[-1]
         largest = max(note.state_size for note in saves)
-        if 2 * last.state_size < largest and last.snapshot_size < 0:  # a snapshot would explain the smaller state
+        if 2 * last.state_size < largest and not last.has_snapshot:  # a snapshot would explain the smaller state
             text = f"the last state that it had saved has {last.state_size} bytes, an earlier one {largest}"
             return text, [last.order]
     if (start := _last_start(run, server, incarnation)) is None:

@@ -108,7 +108,7 @@ class _Backlog(NamedTuple):
 
     @property
     def has_only_loaded_a_snapshot(self) -> bool:
-        return self.last is not None and self.last.kind == "boot" and self.last.snapshot_size > 0
+        return self.last is not None and self.last.kind == "boot" and self.last.has_snapshot
 
 
 class _EndOfRun:

@@ -13,11 +13,11 @@ from labrpc.base.code_rules import CALLS_RETURN, THREADS_SURVIVE
 from labrpc.base.verdict import Verdict
 from labrpc.simulation.rpcs import replies_during
 from labrpc.wire.codec import Record, encode
-from labrpc.wire.journal import Applied, Booted, Controlled, Delivered, Returned, Stopped
+from labrpc.wire.journal import Applied, Booted, Controlled, Delivered, Returned, Saving, Stopped
 from tester.judge.clerk_rules import CERTAIN_VERSION
 from tester.judge.commitment import ON_A_MAJORITY
 from tester.judge.elections import ONE_VOTE
-from tester.judge.following import KEEPS_ITS_LOG
+from tester.judge.following import KEEPS_ACKNOWLEDGED, KEEPS_ITS_LOG
 from tester.judge.graded_rules import STEADY_TERM
 from tester.report.case import Case
 from tester.report.clues import (
@@ -246,6 +246,15 @@ def test_the_replies_to_a_clerk_are_counted_from_its_call_on():
         story.rpc(clerk, "0", "KV.get", {"key": "a"}, err="WRONG_GROUP")
     story.events.pop()  # the last reply is lost
     assert replies_during(journal_of(story.events), call) == 1
+
+
+@pytest.mark.parametrize(("snapshot_size", "clues"), [(-1, 0), (0, 0), (5, 1)], ids=["None", "empty", "real"])
+def test_only_a_save_with_some_bytes_of_snapshot_has_saved_one(snapshot_size, clues):
+    story = Story()
+    story.add(Applied, "1", encode(Record("ApplyMsg", {"command_valid": True, "command": "x", "command_index": 1})))
+    story.add(Saving, "1", 1, 10, snapshot_size, 0)
+    story.rpc("0", "1", APPEND, append(1, 0, 1), term=1, success=True)
+    assert len(story.clues(refusing.conflict_kept, KEEPS_ACKNOWLEDGED.broken("", "1", term=1, index=2))) == clues
 
 
 def questions_in(source: str) -> Iterator[str]:
