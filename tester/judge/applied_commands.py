@@ -192,10 +192,10 @@ class AppliedLogs(Check):
 
     def _event_of(self, server: str, index: int | None) -> int:
         """Returns the last event before the current one in which `server` applied `index`, or 0."""
-        journal, host = self._group.coordinator.journal, self._group.prefix + server
+        host = self._group.prefix + server
         applies = (
             number
-            for number, event in enumerate(journal, 1)
+            for number, event in enumerate(self.journal, 1)
             if type(event) is Applied and event.host == host and apply_msg(event.payload).index == index
         )
         return max((number for number in applies if number < self.event), default=0) if index else 0

@@ -7,6 +7,7 @@ from typing import Any
 from labrpc.base.verdict import Rule
 from labrpc.simulation.coordinator import Coordinator
 from labrpc.virtual.command_watch import checksum_of
+from labrpc.wire.journal import Journal
 from tester.base.text import seconds
 from tester.judge.durability import DurabilityProbe
 from tester.trace.raft_exchanges import Vote
@@ -42,9 +43,13 @@ class Check(TraceListener):
         return self._group.coordinator.now
 
     @property
+    def journal(self) -> Journal:
+        return self._group.coordinator.journal
+
+    @property
     def event(self) -> int:
         """The number of the latest event."""
-        return len(self._group.coordinator.journal)
+        return len(self.journal)
 
     def fail(
         self,
