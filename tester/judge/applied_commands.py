@@ -161,9 +161,10 @@ class AppliedLogs(Check):
         else:
             expected = last + 1
         if index != expected:
+            when = f"no server had applied index {expected}" if last is None else f"index {expected} was next"
             text = (
-                f"server {server} applied index {index} when index {expected} was next "
-                "(Fig. 2: entries are applied in log order, each once)"
+                f"server {server} applied index {index} when {when} (Fig. 2: entries are applied in log order, each "
+                "once)"
             )
             self.fail(IN_ORDER, text, server, index=index, earlier=self._event_of(server, last), expected=expected)
         self._agree(server, index, command)

@@ -75,7 +75,7 @@ class Convergence(Check):
         for name in self._names:
             heard = [append.message.order for append in appends if append.message.target == name]
             if name != leader and not heard:
-                why = f"has sent no reply of term {term} to leader {prefix}{leader}"
+                why = f"has sent no reply of term {term} to leader {prefix}{leader} in that time"
             else:
                 why = self._why_behind(name, leader, index)
             if not why:

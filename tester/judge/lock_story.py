@@ -56,7 +56,7 @@ def lock_story(trace: RunTrace, holder: str, key: str) -> LockStory:
         return LockStory()
     writes = list(_writes_after(trace, acquire.order))
     if not any(write.clerk == holder for write in writes):
-        text = f"clerk {holder[1:]}'s acquire() returned though none of its puts took effect"
+        text = f"clerk {holder[1:]}'s acquire() returned though none of its puts was answered with OK"
         return LockStory(text, holder, acquire.end_order, (acquire.order, acquire.end_order))
 
     writes = [write for write in writes if write.key == key]

@@ -137,8 +137,8 @@ def never_sent(run: Case) -> Iterator[Clue]:
         followers = {append.message.target for append in later}
         if len(followers) >= run.majority - 1 and len(later) >= _OFTEN:
             yield Clue(
-                f"start() returned index {index} on leader {call.host} at {seconds(call.start)}, but the leader has "
-                f"never sent that entry in term {term}, though {len(later)} of its later requests were accepted",
+                f"start(), called at {seconds(call.start)}, returned index {index}, but leader {call.host} has never "
+                f"sent that entry in term {term}, though {len(later)} of its later requests were accepted",
                 (call.order,),
                 (call.host,),
             )

@@ -233,7 +233,7 @@ def _latest_vote(run: Case, refusal: Message) -> str:
     earlier = [vote for vote in granted if vote.reply is not None and vote.reply.order < refusal.order]
     if not earlier:
         return ""
-    return f"; the voter's latest vote was for server {earlier[-1].message.source} in term {earlier[-1].term}"
+    return f"; the voter had last granted a vote to server {earlier[-1].message.source} in term {earlier[-1].term}"
 
 
 @explains(*NO_LEADER, *STALLED)

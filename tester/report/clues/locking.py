@@ -59,7 +59,7 @@ def _put_over_a_holder(answered: list[ClerkRequest], written: set[str], marks: s
         clerk = put.request.source
         yield Clue(
             f"clerk {clerk[1:]}'s acquire() sent {put.asked} at {seconds(put.request.sent)}, though the clerk had just "
-            f"read the value {seen.value!r} from the lock's key, which means that another clerk holds the lock",
+            f"read the value {seen.value!r} from the lock's key; an acquire() writes that value to take the lock",
             (seen.answer_order, put.request.order),
             (clerk,),
         )

@@ -191,11 +191,10 @@ def conflict_kept(run: Case) -> Iterator[Clue]:
         reply = append.reply
         if reply is None or not append.accepted or not append.entries or append.term != term:
             continue
-        if run.has_snapshot(server, reply.order) and append.first <= run.highest_applied(server, reply.order):
+        if run.has_snapshot(server, reply.order) and append.first <= (had := run.highest_applied(server, reply.order)):
             yield Clue(
                 f"server {server} acknowledged {append.span} at {seconds(reply.sent)}; the request may overlap the "
-                "server's snapshot, because the server had already saved a snapshot and applied index "
-                f"{run.highest_applied(server, reply.order)}",
+                f"server's snapshot, because the server had already saved a snapshot and applied index {had}",
                 (reply.order,),
                 (server,),
                 indices=range(append.first, sys.maxsize),

@@ -114,9 +114,8 @@ def _last_saves(run: RaftRun, server: str, incarnation: Incarnation) -> tuple[st
         if 2 * last.state_size < largest and not last.has_snapshot:  # a snapshot would explain the smaller state
             text = f"the last state that it had saved has {last.state_size} bytes, an earlier one {largest}"
             return text, [last.order]
-    if (start := _last_start(run, server, incarnation)) is None:
-        return "", []
-    return _unsaved_entry(saves, *start)
+    start = _last_start(run, server, incarnation)
+    return _unsaved_entry(saves, *start) if start else ("", [])
 
 
 def _last_start(run: RaftRun, server: str, incarnation: Incarnation) -> tuple[Call, int] | None:
@@ -132,7 +131,7 @@ def _unsaved_entry(saves: list[Note], start: Call, index: int) -> tuple[str, lis
     """Describes a sign that the `saves` lack the entry that `start` appended. The phrase is "" if there is none."""
     after = [note for note in saves if note.order > start.order]
     before = [note for note in saves if note.order < start.order]
-    started = f"start() returned index {index} at {seconds(start.start)}"
+    started = f"the call of start() at {seconds(start.start)}, which returned index {index}"
     if not after:
         return f"it saved nothing after {started}", [start.order]
     if before and after[-1].state_size <= before[-1].state_size:
@@ -175,8 +174,10 @@ def _snapshot_at_restart(run: Case, incarnation: Incarnation, expected: int) -> 
     if lost is not None and expected < run.index:
         did = _HAD_DONE[lost.snapshot_source]
         return f"before the restart it had {did} (index {lost.value}), at {seconds(lost.at)}", [lost.order]
-    if expected > 1:
+    if any(note.order > incarnation.order for note in run.notes(run.host, "snapshot")):
         return f"its service has a snapshot of index {expected - 1}, so it needs index {expected} next", []
+    if expected > 1:  # only the service knows the index of the snapshot with which it has started
+        return "it had restarted with a saved snapshot", []
     if (shrunk := run.shrunk_without_snapshot(run.host)) is not None:
         what = "it saved less than half as much Raft state as before, without a snapshot"
         return f"at {seconds(shrunk.at)} {what}", [shrunk.order]
@@ -195,7 +196,7 @@ def applied_too_early(run: Case) -> Iterator[Clue]:
         if is_untold and is_of_the_verdict and (restart := _restart_as_follower(run, sign.server, sign.order)):
             yield Clue(
                 f"server {sign.server} applied index {sign.log_index} at {seconds(sign.at)}, after its restart at "
-                f"{seconds(restart.start)} and before any AppendEntries had said that this index is committed",
+                f"{seconds(restart.start)} and before any AppendEntries had told it that this index is committed",
                 (restart.order, sign.order),
                 (sign.server,),
             )

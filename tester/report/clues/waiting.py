@@ -65,7 +65,7 @@ def _servers(targets: list[str]) -> str:
 
 def _answer_in_words(exchange: ClerkRequest, written: set[str]) -> str:
     if not exchange.answer_order:
-        return "not answered"
+        return "no answer arrived"
     if exchange.is_put or exchange.error != "OK":
         return f"answered {exchange.error}"
     if exchange.value and exchange.value in written:

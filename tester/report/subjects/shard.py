@@ -100,7 +100,7 @@ class Shard(Subject):
             if all(number < freeze.asked["number"] for _, number in installs):
                 text = (
                     f"{host_title(freeze.sender)} froze shard {self.shard} at group {freeze.group} at "
-                    f"{seconds(freeze.request.sent)}, and no group has accepted the install of that move"
+                    f"{seconds(freeze.request.sent)}, and no group has answered the install of that move with OK"
                 )
                 return Clue(text, (freeze.request.order,), (freeze.sender,))
         return self._missing_move()

@@ -173,7 +173,7 @@ class _Run:
         if said := re.match(r"(.*)'s \w+\(\) made the last write to the lock, ('.*')", text):
             own = [put for put in puts if host_title(put.sender) == said[1] and _agrees(said[2], put.fields)]
             return any(put is self._accepted("put", key=put.fields["key"])[-1] for put in own)
-        if said := re.search(r"froze shard (\d+) at group (\d+) .* no group has accepted", text):
+        if said := re.search(r"froze shard (\d+) at group (\d+) .* no group has answered", text):
             freeze = self._accepted("freeze", shard=int(said[1]))[-1]
             return freeze.group == said[2] and not self._accepted("install", **freeze.fields)
         if said := re.search(r"gives shard (\d+) to group (\d+), but", text):

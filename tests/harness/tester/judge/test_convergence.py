@@ -8,7 +8,7 @@ from tester.judge.applied_commands import AppliedLogs
 from tester.judge.convergence import CONVERGES, Convergence
 from tester.judge.progress import LEADER_IN_TIME
 from tests.harness.tester.judge.listing_wire import ListingWire
-from tests.harness.verdicts import assert_breaks
+from tests.harness.verdicts import assert_breaks, golden
 
 
 class Wire(ListingWire):
@@ -38,6 +38,14 @@ def test_a_raft_has_converged_when_all_have_applied_what_the_leader_has_committe
         assert wire.check.lack(0) is None
     else:
         assert_breaks(wire.check.lack(0), CONVERGES, behind, index=2)
+
+
+def test_a_follower_that_has_replied_earlier_is_called_silent_only_since_then():
+    wire = Wire()
+    wire.heartbeats(1, 2)
+    wire.now += 1
+    wire.heartbeats(1)
+    golden(wire.check.lack(wire.now, waited=5).text)
 
 
 def test_a_single_server_needs_no_heartbeats():

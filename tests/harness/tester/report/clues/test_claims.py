@@ -14,6 +14,7 @@ from labrpc.base.verdict import Verdict
 from labrpc.simulation.rpcs import replies_during
 from labrpc.wire.codec import Record, encode
 from labrpc.wire.journal import Applied, Booted, Controlled, Delivered, Returned, Saving, Stopped
+from tester.judge.applied_commands import IN_ORDER
 from tester.judge.clerk_rules import CERTAIN_VERSION
 from tester.judge.commitment import ON_A_MAJORITY
 from tester.judge.elections import ONE_VOTE
@@ -255,6 +256,62 @@ def test_only_a_save_with_some_bytes_of_snapshot_has_saved_one(snapshot_size, cl
     story.add(Saving, "1", 1, 10, snapshot_size, 0)
     story.rpc("0", "1", APPEND, append(1, 0, 1), term=1, success=True)
     assert len(story.clues(refusing.conflict_kept, KEEPS_ACKNOWLEDGED.broken("", "1", term=1, index=2))) == clues
+
+
+def test_the_index_of_a_snapshot_that_only_the_service_has_read_is_not_guessed():
+    story = Story()
+    story.add(Stopped, "0", 1, "crash")
+    story.add(Booted, "0", 2, 10, 50)
+    story.add(Applied, "0", encode(Record("ApplyMsg", {"command_valid": True, "command": "x", "command_index": 9})))
+    [clue] = story.clues(restarting.first_command_after_restart, IN_ORDER.broken("", "0", index=9, expected=7))
+    golden(clue)
+
+
+def test_a_server_is_not_said_to_be_silent_if_its_answer_is_lost():
+    story = Story()
+    story.begin("c0", "get")
+    story.rpc("c0", "0", "KV.get", {"key": "a"}, value="13", version=1, err="OK")
+    story.events.pop()
+    [clue] = story.clues(waiting.what_a_clerk_hears)
+    golden(clue)
+
+
+def test_a_commit_index_that_went_to_another_server_is_not_denied():
+    story = Story()
+    story.send("0", "2", APPEND, **append(1, 1) | {"leader_commit": 1})
+    story.add(Stopped, "1", 1, "crash")
+    story.add(Booted, "1", 2, 10, 0)
+    story.add(Applied, "1", encode(Record("ApplyMsg", {"command_valid": True, "command": "x", "command_index": 1})))
+    [clue] = story.clues(restarting.applied_too_early, ON_A_MAJORITY.broken("", "1", index=1))
+    golden(clue)
+
+
+def test_a_granted_vote_is_not_called_the_latest_if_the_voter_has_voted_for_itself_since():
+    story = Story()
+    story.rpc("0", "1", VOTE, vote(1), term=1, vote_granted=True)
+    story.send("1", "2", VOTE, **vote(2))
+    story.rpc("0", "1", VOTE, vote(3), term=3, vote_granted=False)
+    [clue] = story.clues(electing.refused_without_reason)
+    golden(clue)
+
+
+def test_a_slow_start_is_not_said_to_return_when_it_was_called():
+    story = Story()
+    call = story.begin("0", "start")
+    story.now_ms += 500
+    story.add(Returned, "0", call, encode((1, 1, True)))
+    for _ in range(5):
+        story.rpc("0", "1", APPEND, append(1, 0), term=1, success=True)
+    [clue] = story.clues(committing.never_sent)
+    golden(clue)
+
+
+def test_a_mark_from_the_clerks_own_earlier_acquire_is_not_called_another_clerks():
+    story = Story()
+    story.lock_call("c0", "acquire", "put first")
+    story.lock_call("c0", "acquire", "get first", "put second")
+    [clue] = story.clues(locking.lock_taken_wrongly)
+    golden(clue)
 
 
 def questions_in(source: str) -> Iterator[str]:
