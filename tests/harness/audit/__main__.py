@@ -4,7 +4,8 @@ The audit examines each mutant for which benchmarks/mutant_list.md lists a faili
 a listed run gives no report. In the second case, update the list with `make mutants`.
 
 It checks what checks.py lists, in the report with a recording and in the report without one. If a run is so long that
-its report leaves out events, the verdict, the listings and the picture of the sent entries are not checked.
+its report leaves out events, the verdict, the listings and the picture of the sent entries are not checked. A verdict
+or clue counts as skipped if no check understands any of its words; statements.py has the words that are known.
 """
 
 from __future__ import annotations
@@ -51,6 +52,7 @@ def show(audits: Mapping[str, Callable[[], Audit]]) -> int:
     """Prints the audit of each mutant. Returns 0 only if every mutant was examined and no check has failed."""
     total = Audit()
     examined = 0
+    is_checked: list[bool] = []
     for name, result in audits.items():
         try:
             audit = result()
@@ -61,6 +63,7 @@ def show(audits: Mapping[str, Callable[[], Audit]]) -> int:
         total.looks += audit.looks
         total.shown += audit.shown
         total.problems += audit.problems
+        is_checked += audit.is_checked_by_sentence.values()
         for check, subject in dict(reversed(audit.problems)).items():  # the first problem of each check
             print(f"{name} fails the check {check.name}: {shortened(subject, _LONGEST_SUBJECT)}", flush=True)
     print("how often each check has run:", *(f"{total.looks[check]:9}  {check.value}" for check in Check), sep="\n")
@@ -68,6 +71,8 @@ def show(audits: Mapping[str, Callable[[], Audit]]) -> int:
     print(f"{shown['real logs']} reports have a picture of the real logs, and {shown['sent entries']} of sent entries")
     if shown["lanes"]:
         print(f"{shown['lanes with roles'] / shown['lanes']:.1%} of {shown['lanes']} lanes of Raft servers show roles")
+    checked, skipped = is_checked.count(True), is_checked.count(False)
+    print(f"checked {checked} verdicts and clues at least in part, and skipped {skipped} whose words are unknown")
     print(f"examined {examined} of {len(audits)} mutants, and found {len(total.problems)} false statements")
     return int(bool(total.problems) or examined < len(audits))
 

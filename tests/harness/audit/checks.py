@@ -73,6 +73,11 @@ class Check(Enum):
     TIMES_OF_A_CLUE = "each time in a clue is the time of one of its events"
     CLUE_IS_EARLIER = "no event of a clue comes after the violation of safety"
 
+    # statement_checks.py
+    NAMED_ACT = "statement: a host has done that, with each index, term, time, peer and result that is named"
+    COUNTED_ACTS = "statement: a host has done that at least so many times"
+    DENIED_ACT = "statement: the run has nothing of what is said not to have happened"
+
     # verdict_checks.py
     ELECTION_AFTER_A_RESET = "verdict: an election began right after the server had heard a leader or voted"
     SNAPSHOT_GOES_BACK = "verdict: a server applied a snapshot after a later index"
@@ -99,6 +104,8 @@ class Audit:
     problems: list[tuple[Check, str]] = field(default_factory=list)
     shown: Counter[str] = field(default_factory=Counter)
     """Counts pictures and lanes, because a report that shows nothing would pass every check."""
+    is_checked_by_sentence: dict[str, bool] = field(default_factory=dict)
+    """The text of each verdict, clue and finding, and whether a check has understood some part of it."""
 
     def add(self, check: Check, holds: bool, subject: object) -> None:
         """Records that `check` has examined `subject`."""

@@ -19,6 +19,7 @@ from tester.engine.risks import assess_risk
 from tester.report.compose.evidence import Evidence
 from tester.report.compose.report import Report
 from tester.report.compose.second_run import SecondRun, second_run
+from tests.harness.audit.acts import Acts
 from tests.harness.audit.deeds import Deeds
 from tests.harness.audit.witness import Witness, watching
 from tests.harness.conftest import ROOT
@@ -43,6 +44,10 @@ class Failure:
     @cached_property
     def deeds(self) -> Deeds:
         return Deeds(self.events)
+
+    @cached_property
+    def acts(self) -> Acts:
+        return Acts(self.events)
 
 
 def _reported(made: Attempt, test: str, second: SecondRun, witness: Witness) -> Failure:

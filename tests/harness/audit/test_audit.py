@@ -93,6 +93,13 @@ def test_the_audit_says_how_much_the_reports_show(capsys):
     assert "1 reports have a picture of the real logs, and 0 of sent entries\n100.0% of" in capsys.readouterr().out
 
 
+def test_the_audit_says_how_many_sentences_it_has_checked_and_skipped(capsys):
+    audit = Audit(is_checked_by_sentence={"a known verdict": True, "a known clue": True, "a new verdict": False})
+
+    assert show({"first": lambda: audit}) == 0
+    assert "checked 2 verdicts and clues at least in part, and skipped 1 " in capsys.readouterr().out
+
+
 def test_a_checkout_without_a_list_of_failing_runs_is_refused(tmp_path):
     with pytest.raises(LookupError, match="make mutants"):
         catches(tmp_path)

@@ -10,6 +10,7 @@ from tests.harness.audit import (
     doctored_clues,
     doctored_events,
     doctored_reports,
+    doctored_statements,
     doctored_verdicts,
     verdict_checks,
     whole_report,
@@ -19,7 +20,7 @@ from tests.harness.audit.failures import CATCHES, failed_run, witnessed_failures
 from tests.harness.audit.sentences import Sentence
 from tests.harness.solutions import changed_reference, plant_mutant
 
-CASES = doctored_clues, doctored_events, doctored_verdicts
+CASES = doctored_clues, doctored_events, doctored_statements, doctored_verdicts
 TESTED_ON_REAL_RUNS = {Check.DESIGN_IS_READ, *(case.check for case in doctored_reports.CASES)}
 
 

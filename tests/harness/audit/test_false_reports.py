@@ -1,17 +1,24 @@
-"""The audit fails if raftlab is patched to guess a server's state, or the fate of a message, from what was sent."""
+"""The audit fails if raftlab is patched to guess a server's state, the fate of a message, or whose entry it sees."""
 
 from __future__ import annotations
 
 import pytest
 
 from labrpc.analysis.recording.host import Recorder
+from tester.engine.graded import graded_test
+from tester.judge import log_place
 from tester.report.clues.clue import Clue
 from tester.report.compose import report
 from tester.report.drawings.pictures import logs
 from tester.report.story.events import Kind, Shape
 from tester.report.story.lanes import LaneStates
-from tests.harness.audit.checks import Check
+from tests.harness.audit import statement_checks
+from tests.harness.audit.acts import Acts
+from tests.harness.audit.checks import Audit, Check
+from tests.harness.audit.failures import failed_run
+from tests.harness.audit.sentences import Sentence
 from tests.harness.audit.whole_report import audit_mutant
+from tests.harness.solutions import plant_mutant
 
 
 def draw_acknowledged_entries_as_logs(monkeypatch):
@@ -90,3 +97,18 @@ def test_the_audit_refutes_a_guess(mutant, monkeypatch):
 
     assert check in audit_mutant(mutant).failed
     assert true_audit.problems == []
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("is_guessed", [False, True])
+def test_the_audit_refutes_a_get_that_is_given_the_entry_of_another_clerk(is_guessed, monkeypatch, tmp_path):
+    if is_guessed:
+        monkeypatch.setattr(log_place, "_is_own_entry", lambda index, operation, applied: True)
+    solution = plant_mutant("read-index-not-applied", tmp_path / "mutant")
+
+    with failed_run(graded_test("test_old_leader"), 1, solution) as run:
+        sentence = Sentence(run.verdict.text, run.verdict.events, list(run.journal))
+    statement_checks.examine(sentence, Acts(sentence.journal), audit := Audit())
+
+    assert audit.looks[Check.NAMED_ACT]
+    assert audit.failed == ({Check.NAMED_ACT} if is_guessed else set())

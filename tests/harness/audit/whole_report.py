@@ -13,6 +13,7 @@ from tests.harness.audit import (
     named_events,
     picture_checks,
     state_checks,
+    statement_checks,
     story_checks,
     subject_checks,
     verdict_checks,
@@ -48,8 +49,14 @@ def examine(failure: Failure, audit: Audit) -> None:
     if trace.is_whole:  # a very long run loses events, and these checks may need any of them
         named_events.examine_verdict(verdict, failure.events, audit)
         sentences.append((verdict.text, verdict.events))
+    audit.is_checked_by_sentence.setdefault(verdict.text, False)
     for text, events in sentences:
-        examine_sentence(Sentence(text, events, failure.events, failure.witness, trace.end), audit)
+        sentence = Sentence(text, events, failure.events, failure.witness, trace.end)
+        earlier_looks = audit.looks.total()
+        examine_sentence(sentence, audit)
+        if trace.is_whole:
+            statement_checks.examine(sentence, failure.acts, audit)
+        audit.is_checked_by_sentence[text] = audit.looks.total() > earlier_looks
 
 
 def _count_what_is_shown(failure: Failure, audit: Audit) -> None:
