@@ -34,6 +34,9 @@ from tester.report.clues import (
     waiting,
 )
 from tester.report.clues.clue import Finder
+from tester.report.subjects.shard import Shard
+from tester.report.subjects.subject import ServiceCase
+from tester.report.subjects.traffic import exchanges_in
 from tester.trace.journal_reader import read
 from tests.harness.conftest import ROOT
 from tests.harness.journals import MS, journal_of, sent
@@ -312,6 +315,16 @@ def test_a_mark_from_the_clerks_own_earlier_acquire_is_not_called_another_clerks
     story.lock_call("c0", "acquire", "get first", "put second")
     [clue] = story.clues(locking.lock_taken_wrongly)
     golden(clue)
+
+
+def test_an_install_without_an_answer_is_not_said_to_have_had_no_effect():
+    story = Story()
+    story.rpc("k0", "1.0", "KV.freeze", {"shard": 7, "number": 2}, err="OK")
+    story.send("k0", "2.0", "KV.install", shard=7, number=2)
+    story.begin("c0", "get")
+    trace = read(story.events)
+    case = ServiceCase(trace, CALLS_RETURN.broken("", "c0"), exchanges_in(trace, trace.events), trace.calls, None)
+    golden(Shard(case, 7).clue().text)
 
 
 def questions_in(source: str) -> Iterator[str]:
