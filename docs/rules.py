@@ -25,7 +25,11 @@ SECTIONS = {
     "MapReduce": ("tester.judge.job_output",),
     "Raft: elections": ("tester.judge.elections", "tester.judge.election_timers", "tester.judge.answers"),
     "Raft: logs": ("tester.judge.log_matching", "tester.judge.following", "tester.judge.up_to_date"),
-    "Raft: committing and applying": ("tester.judge.commitment", "tester.judge.applied_commands"),
+    "Raft: committing and applying": (
+        "tester.judge.commitment",
+        "tester.judge.applied_commands",
+        "tester.judge.started_commands",
+    ),
     "Raft: persistence": ("tester.judge.saved_first", "tester.judge.recoverable"),
     "Raft: progress": ("tester.judge.progress", "tester.judge.convergence", "tester.judge.floods"),
     "Raft: rules that only dialogues check": ("tester.commands.dialogues.model",),

@@ -40,6 +40,7 @@ from tester.judge.raft_check import RaftGroup
 from tester.judge.recoverable import Recoverable
 from tester.judge.saved_first import ENTRIES_SAVED, EntriesSaved, TermsSaved, VotesSaved
 from tester.judge.scope import Scope
+from tester.judge.started_commands import StartedCommands
 from tester.judge.up_to_date import UpToDate
 from tester.trace.raft_trace import TraceListener
 
@@ -83,6 +84,7 @@ class RaftJudge:
             *of_logs,
             *(() if group else (self.timers, Answers(raft))),
             self.applied,
+            *(() if raft.has_service else (StartedCommands(raft),)),
         ]
         self.convergence = Convergence(raft, self.applied)
         self._recoverable = Recoverable(raft, self.applied)

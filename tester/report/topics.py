@@ -74,9 +74,9 @@ TOPICS: dict[str, Topic] = {
     **_rows(Topic(variable=Variable.LOG), "keeps-acknowledged", "keeps-its-log", "new-index"),
     **_rows(Topic(variable=Variable.LOG), "one-entry", "same-prefix", "terms-rise"),
     **_rows(Topic(variable=Variable.COMMIT, detail="commit"), "on-a-majority", "own-term", "commit-after-check"),
-    **_rows(Topic(detail="commit"), "in-order", "same-command"),
+    **_rows(Topic(detail="commit"), "in-order", "same-command", "started-command"),
     **_rows(Topic(variable=Variable.SNAPSHOT), "snapshot-state", "snapshot-ahead"),
-    "apply-msg": _WRONG,
+    **_rows(_WRONG, "apply-msg", "no-empty-msg"),
     # Raft's saved state
     **_rows(Topic(variable=Variable.TERM, picture="disk"), "term-saved", "own-vote-saved"),
     **_rows(Topic(picture="disk"), "vote-saved", "entries-saved", "every-term-saved", "recoverable"),
