@@ -90,6 +90,9 @@ OLD_SNAPSHOT = OLD_APPEND.replace("AppendEntries", "InstallSnapshot")
 STILL_LEADS = " or self.current_term != args.term:\n                return\n            if not reply.success"
 STILL_STANDS = "self.state != CANDIDATE or self.current_term != args.term"
 BEFORE_SENDING = "if self.current_term != term:\n                return\n            prev ="
+TOO_SHORT = "return AppendEntriesReply(self.current_term, False, self.last() + 1)"
+CONFLICT = "return AppendEntriesReply(self.current_term, False, first)"
+DROP_UNCOMMITTED = "del self.log[self.commit_index + 1 :]; self.persist()"
 KEEPS_THE_REST = "index < self.last() and self.term_of(index) == args.last_included_term"
 
 OMISSIONS = {
@@ -115,6 +118,14 @@ OMISSIONS = {
     ),
     "entries are not compared": (logs.replaced_entries, CONFLICTS, "len(mine) < len(entries)"),
     "the previous term is not checked": (logs.figure_7, "self.term_of(prev) != args.prev_log_term", "False"),
+    "the first entry is not compared": (logs.first_entry, "elif self.term_of", "elif prev > 1 and self.term_of"),
+    "a short log commits": (
+        logs.first_entry,
+        TOO_SHORT,
+        f"self.commit_index = min(args.leader_commit, self.last()); self.news.notify(); {TOO_SHORT}",
+    ),
+    "a conflict cuts the log too far": (logs.vote_after_a_conflict, CONFLICT, f"{DROP_UNCOMMITTED}; {CONFLICT}"),
+    "a short log is cut": (logs.vote_after_a_gap, TOO_SHORT, f"{DROP_UNCOMMITTED}; {TOO_SHORT}"),
     "the tail stays": (
         logs.figure_7,
         "self.log = self.log[:place] + entries",
