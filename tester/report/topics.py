@@ -18,6 +18,7 @@ from tester.judge.linearizability import LINEARIZABLE
 from tester.judge.log_matching import ONE_ENTRY, SAME_PREFIX, TERMS_RISE
 from tester.judge.old_verdicts import OLD
 from tester.judge.progress import APPLIED_IN_TIME, LEADER_IN_TIME, SAME_TERM
+from tester.judge.started_commands import STARTED_COMMAND
 
 
 class Topic(NamedTuple):
@@ -129,7 +130,7 @@ STALLED = APPLIED_IN_TIME, CONVERGES, SENDS_AGAIN, SUBMIT_SUCCEEDS
 FALSE_LEADER = ONE_LEADER, MAJORITY, TRUE_ROLE, STEPS_DOWN, NEW_INDEX
 """A server acts as a leader without the right to."""
 
-DIVERGED = TERMS_RISE, ONE_ENTRY, SAME_PREFIX, SAME_COMMAND, THREADS_SURVIVE
+DIVERGED = TERMS_RISE, ONE_ENTRY, SAME_PREFIX, SAME_COMMAND, STARTED_COMMAND, THREADS_SURVIVE
 """Logs contradict each other. The code's own assertions and indices often notice that first, and a thread dies."""
 
 RIGHT_RESULT = "right-result"

@@ -18,6 +18,7 @@ from tester.judge.following import FOLLOWS, KEEPS_ACKNOWLEDGED, TELLS_ITS_TERM
 from tester.judge.graded_rules import DISTINCT_RESULTS, OWN_RESULT, RIGHT_COUNT, STEADY_TERM
 from tester.judge.recoverable import RECOVERABLE
 from tester.judge.saved_first import OWN_VOTE_SAVED, TERM_SAVED, VOTE_SAVED
+from tester.judge.started_commands import STARTED_COMMAND
 from tester.report.case import Case
 from tester.report.clues.clue import Clue
 from tester.report.clues.relevance import Relevance
@@ -26,7 +27,16 @@ from tester.report.topics import DIVERGED, FALSE_LEADER, NO_LEADER, STALLED, UNS
 _OF_A_VOTE = ONE_VOTE, VOTE_STAYS, VOTE_SAVED, OWN_VOTE_SAVED, RECOVERABLE, *FALSE_LEADER, *UNSPECIFIED
 """A lost vote makes logs diverge only by way of two leaders in one term, and the judge reports those first."""
 _OF_A_TERM = NEWER_TERM, TERM_SAVED, TELLS_ITS_TERM, FOLLOWS, KEEPS_ACKNOWLEDGED, STEADY_TERM, *NO_LEADER, *STALLED
-_OF_AN_INDEX = IN_ORDER, SAME_COMMAND, SNAPSHOT_AHEAD, SNAPSHOT_STATE, THREADS_SURVIVE, *STALLED, *UNSPECIFIED
+_OF_AN_INDEX = (
+    IN_ORDER,
+    SAME_COMMAND,
+    STARTED_COMMAND,
+    SNAPSHOT_AHEAD,
+    SNAPSHOT_STATE,
+    THREADS_SURVIVE,
+    *STALLED,
+    *UNSPECIFIED,
+)
 _OF_A_DELAY = STEADY_TERM, *NO_LEADER, *STALLED
 _OF_A_SERVICE = RIGHT_COUNT, DISTINCT_RESULTS, OWN_RESULT, *WRONG_RESULT
 """A service has a `last_applied` too. If it falls, commands are done twice."""

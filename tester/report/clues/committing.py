@@ -11,6 +11,7 @@ from tester.judge.commitment import ON_A_MAJORITY
 from tester.judge.elections import NEW_INDEX
 from tester.judge.graded_rules import FEW_RPCS
 from tester.judge.log_matching import ONE_ENTRY
+from tester.judge.started_commands import STARTED_COMMAND
 from tester.report.case import Case
 from tester.report.clues.clue import Clue, explains
 from tester.report.clues.replies import Acknowledgement, acknowledgements
@@ -153,7 +154,7 @@ def _chances_to_send(appends: list[Append], index: int, since: int) -> list[Appe
     return [rpc for rpc in appends if rpc.accepted and rpc.last >= index - 1 and rpc.message.sent > since]
 
 
-@explains(NEW_INDEX, ONE_ENTRY, FEW_RPCS, THREADS_SURVIVE, *UNSPECIFIED)
+@explains(NEW_INDEX, ONE_ENTRY, STARTED_COMMAND, FEW_RPCS, THREADS_SURVIVE, *UNSPECIFIED)
 def entries_nobody_started(run: Case) -> Iterator[Clue]:
     """Finds a leader that appended entries for which the test did not call `start`."""
     if not run.trace.is_whole or not run.starts:  # the trace does not show all calls of `start`

@@ -39,7 +39,7 @@ TOLD = {  # mistake -> (a test that catches it, the seed, what a clue says)
         20,
         "start() had never returned",
     ),
-    "leader-begins-with-what-is-committed": ("test_backup", 2, "sent an entry of term 24 as index 102"),
+    "leader-begins-with-what-is-committed": ("test_fail_no_agree", 1, "sent an entry of term 2 as index 1"),
     "says-yes-to-every-heartbeat": ("test_fail_agree", 1, "accepted a heartbeat with prev_log_index 5"),
     "term-falls-back-to-that-of-the-log": ("test_figure8_unreliable", 1, "current_term fell from"),
     "whole-log-each-time": ("test_rpc_bytes", 1, "times after server 0 had acknowledged"),
