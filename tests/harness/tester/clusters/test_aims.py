@@ -70,6 +70,7 @@ def test_the_situations_miss_only_the_listed_aims(tmp_path, design):
 
 SCRIPT_BY_MUTANT = {
     "old-acknowledgement-within-the-timeout": commits.earlier_leadership,
+    "first-entry-is-not-compared": logs.first_entry,
     "logs-compared-before-the-term-is-entered": races.delayed_voter,
     "snapshot-reply-names-the-end-of-the-log": snapshots.snapshot_before_a_conflict,
     "applier-saves-the-acknowledged-snapshot": snapshots.restart_after_a_snapshot,

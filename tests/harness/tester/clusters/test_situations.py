@@ -118,7 +118,6 @@ OMISSIONS = {
     ),
     "entries are not compared": (logs.replaced_entries, CONFLICTS, "len(mine) < len(entries)"),
     "the previous term is not checked": (logs.figure_7, "self.term_of(prev) != args.prev_log_term", "False"),
-    "the first entry is not compared": (logs.first_entry, "elif self.term_of", "elif prev > 1 and self.term_of"),
     "a short log commits": (
         logs.first_entry,
         TOO_SHORT,
