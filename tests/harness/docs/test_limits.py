@@ -34,6 +34,8 @@ LIMITS = [
     ("2a", "and shorter than {tests.labs.test_2a_election.LONGEST_TIMEOUT} seconds"),
     ("2b", "span at least {tester.judge.following._SHORTEST_TIMEOUT_NS in milliseconds} ms"),
     ("2b", "apply a new command within {tester.clusters.raft_cluster._SECONDS_PER_START} seconds"),
+    ("2b", "all its requests for {tests.labs.test_2b_log.SHORT_CUT_MS} ms"),
+    ("2b", "may send {tests.labs.test_2b_log.MOST_KILOBYTES} kB in total"),
     ("2b", "each follower {tests.labs.test_2b_log.IDLE_RPCS} heartbeats per second"),
     ("2b", "is {tests.labs.test_2b_log.BEHIND} entries behind"),
     ("2b", "plus {tests.labs.test_2b_log.IDLE_RPCS} for each second"),
