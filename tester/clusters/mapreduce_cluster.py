@@ -7,7 +7,7 @@ worker by returning from `run()`.
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Mapping
+from collections.abc import Callable, Collection, Mapping
 from typing import Any
 
 from msgspec.structs import replace
@@ -81,6 +81,8 @@ class MapReduceCluster(ClassCluster):
         self._runs: dict[str, Task] = {}
         self.began: dict[str, dict[str, float]] = {"map": {}, "reduce": {}}
         """When each worker first called "map" and "reduce", in seconds, as `began[function][worker]`."""
+        self._takes_by_worker: dict[str, dict[str, float]] = {}
+        self._was_done = False
         self._requests = Counter[tuple[str, int]]()
         """(worker, second of the run) -> the number of its requests to the coordinator."""
         self._has_warned = False
@@ -92,8 +94,10 @@ class MapReduceCluster(ClassCluster):
 
         The worker's first call of map takes `map_takes` seconds, and its first call of reduce `reduce_takes` seconds.
         """
-        arguments = {"job": self._job, "takes": {"map": map_takes, "reduce": reduce_takes}}
+        takes = {"map": map_takes, "reduce": reduce_takes}
+        arguments = {"job": self._job, "takes": takes}
         client = self.client("tester.programs.mapreduce_worker:WatchedWorker", arguments=arguments)
+        self._takes_by_worker[client.name] = dict(takes)
 
         def run() -> None:
             client.run()
@@ -121,25 +125,36 @@ class MapReduceCluster(ClassCluster):
 
         Raises:
             InvariantViolation: the job is reported as done, but the output is wrong.
+            AssertionError: the job has been reported as done before, but is not now.
         """
         done = checked("coordinator", "done", self.coordinator.control("coordinator", "done"), self.coordinator)
         if done:
             self._demand_output("done() is True", "coordinator")
+            self._was_done = True
+        elif self._was_done:
+            with self.examining():
+                raise JOB_ENDS.failed("done() was True, and is False again; it must stay True once the job is done")
         return done is True
 
-    def wait_for_call(self, worker: str, function: str) -> None:
+    def wait_for_call(self, worker: str, function: str, *, within: float = PATIENCE, reason: str = "") -> None:
         """Waits until `worker` calls `function` ("map" or "reduce"). All other workers must be busy or down.
+
+        Args:
+            within: the time limit in seconds, or 0 if the test has already waited.
+            reason: why the worker must get a task, for the verdict. It continues the word "though".
 
         Raises:
             AssertionError: the job ends or the wait times out before the call.
         """
-        deadline = self.now + PATIENCE
-        while not self.wait_until(lambda: worker in self.began[function], within=1):
+        deadline = self.now + within
+        while not self.wait_until(lambda: worker in self.began[function], within=min(1, deadline - self.now)):
             if (is_done := self.is_done()) or self.now >= deadline:
-                when = "before done() was True" if is_done else f"within {PATIENCE:g} s"
-                text = (
-                    f"{host_title(worker)} has not called {function} {when}, though the test expects it to get a task"
-                )
+                text = f"{host_title(worker)} has not called {function}"
+                if is_done:
+                    text += " before done() was True"
+                elif within:
+                    text += f" within {within:.3g} s"
+                text += f", though {reason or 'the test expects it to get a task'}"
                 with self.examining(latest(Sent, source="coordinator", target=worker), latest_request(by=worker)):
                     raise TASKS_GO_ON.failed(text + self._circumstances(), worker)
 
@@ -170,13 +185,15 @@ class MapReduceCluster(ClassCluster):
     def wait_for_job(self) -> None:
         """Waits until the coordinator reports that the job is done.
 
+        The time limit starts when the last call of map or reduce that the test has slowed down has ended.
+
         Raises:
             AssertionError: the wait times out, or the output is wrong.
         """
         began = self.coordinator.now
         if not (
             self.wait_until(self.is_done, within=0.3, every=0.1)
-            or self.wait_until(self.is_done, within=PATIENCE, every=0.5)
+            or self._wait_patiently(self.is_done, self.now, self._runs, every=0.5)
         ):
             fault = self._progress_of_output()
             with self.examining(
@@ -197,7 +214,8 @@ class MapReduceCluster(ClassCluster):
         self.wait_for_job()
         ended = self.coordinator.now
         for worker, task in self._runs.items():
-            if not self.wait_until(lambda task=task: task.done, within=PATIENCE):  # type: ignore[misc]
+            if not self._wait_patiently(lambda task=task: task.done, ended / 1e9, [worker]):  # type: ignore[misc]
+                self._blame_a_stuck_handler(worker)
                 with self.examining(
                     task,
                     latest_request(by=worker, to="coordinator"),
@@ -208,9 +226,7 @@ class MapReduceCluster(ClassCluster):
                         f"return when the job ends{self._input_clause}",
                         worker,
                     )
-        if not self.is_done():
-            with self.examining():
-                raise JOB_ENDS.failed("done() was True, and is False again; it must stay True once the job is done")
+        self.is_done()  # this fails if the job is not done any more
         self.close()
 
     def handed_out(self, function: str, subject: str) -> Search:
@@ -237,6 +253,44 @@ class MapReduceCluster(ClassCluster):
             return first(Annotated, tag=f"{function}()")(journal) + reply(journal)
 
         return search
+
+    def _blame_a_stuck_handler(self, worker: str) -> None:
+        """Fails the run if `worker` is still in run() because the coordinator has not answered it.
+
+        A handler may wait for a task, so call this only long after the end of the job.
+        """
+        open_calls = self.coordinator.unanswered(len(self.journal))
+        messages = {call.message for call in open_calls if call.source.name == worker}
+        for sent in self.journal:
+            if type(sent) is not Sent or sent.message not in messages:
+                continue
+            waited = self.now - sent.at / 1e9
+            if waited >= TASK_TIMEOUT:  # a request that a polling worker has just sent proves nothing
+                with self.examining(latest(Sent, message=sent.message)):
+                    raise WORKERS_LEAVE.failed(
+                        f"the coordinator has not answered {sent.method} from {host_title(worker)} for {waited:.0f} s, "
+                        f"and that worker is still in run(), {PATIENCE:g} s after the job was done",
+                        "coordinator",
+                    )
+
+    def _wait_patiently(
+        self, condition: Callable[[], bool], since: float, workers: Collection[str], *, every: float = 0.05
+    ) -> bool:
+        """Waits for `condition` until `PATIENCE` has passed both `since` and the last slow call of the `workers`."""
+        while not condition():
+            if self.now >= max(since, self._end_of_slow_calls(workers)) + PATIENCE:
+                return False
+            self.sleep(every)
+        return True
+
+    def _end_of_slow_calls(self, workers: Collection[str]) -> float:
+        """Returns when the calls end that the test has slowed down in `workers` so far, or 0 if there are none."""
+        ends = [0.0]
+        for function, began_by_worker in self.began.items():
+            for worker in began_by_worker.keys() & workers:
+                if seconds := self._takes_by_worker[worker][function]:
+                    ends.append(began_by_worker[worker] + seconds)
+        return max(ends)
 
     def _annotated(self, event: Annotated) -> None:
         if event.tag in ("map()", "reduce()"):

@@ -18,6 +18,9 @@ SHORT = {"song.txt": "row row your boat\ndown the stream\n"}
 SLOW = 6.0
 """Seconds of a slow task. Idle workers ask for work in less time, and no coordinator may give up on it."""
 
+GRACE = 2.0
+"""Seconds that a coordinator may need to notice an overdue task, and that a worker may sleep before it asks."""
+
 MOST_EFFECTS = 100
 """More than a worker needs for the short job. A worker's effects are its requests; a write is two of them."""
 
@@ -71,7 +74,8 @@ def test_reduces_in_parallel(mapreduce_cluster):
 def test_no_task_twice(mapreduce_cluster):
     """Nothing fails, so each file is mapped once and each key is reduced once, although each task takes 9 s.
 
-    Idle workers must pause between their requests (requirement 8).
+    Idle workers must pause between their requests (requirement 8). In two more jobs, a worker joins just before a
+    task is overdue.
     """
     cluster = mapreduce_cluster(TEXTS, reduces=2, stalls="steps", latency=0)
     cluster.sleep(SLOW)
@@ -86,16 +90,39 @@ def test_no_task_twice(mapreduce_cluster):
             )
     cluster.finish()
 
+    for function in ("map", "reduce"):
+        ask_just_too_early(mapreduce_cluster(SHORT, reduces=1), function)
+
+
+def ask_just_too_early(cluster, function: str) -> None:
+    """A worker is slow in the job's only task for `function`, and a second worker joins after almost 10 s."""
+    earliest_timeout = cluster.now + TASK_TIMEOUT  # no task can be assigned before the first worker starts
+    first = cluster.worker(**{f"{function}_takes": TASK_TIMEOUT})
+    cluster.wait_for_call(first, function)
+    cluster.sleep(max(earliest_timeout - 0.3 - cluster.now, 0))
+    second = cluster.worker()
+    cluster.finish()
+    began = cluster.began[function].get(second, earliest_timeout)
+    with cluster.examining(cluster.left_idle(function, began - cluster.began[function][first])):
+        assert began >= earliest_timeout, (
+            f"a second worker called {function} at {began:.3f} s, less than {TASK_TIMEOUT:g} s after the first worker "
+            f"had started; the job has only one {function} task, and the first worker was still executing it"
+        )
+
 
 @part("1A", points=5)
 def test_nobody_leaves_early(mapreduce_cluster):
     """Workers without a task stay, and done() is False, while the last map and the last reduce take their time.
 
-    In a second job, a worker has no task for 30 s, and then no worker asks for a task for 30 s.
+    After that job, done() must stay True. In a second job, a worker has no task for 30 s, and then no worker asks for
+    a task for 30 s.
     """
     cluster = mapreduce_cluster(SHORT, reduces=2)
     for seconds in (1, 2, 3):
         cluster.worker(map_takes=seconds, reduce_takes=seconds)
+    cluster.wait_for_job()
+    # A timer that outlives its task would fire in this time, and `is_done` fails if the job begins again.
+    cluster.wait_until(lambda: not cluster.is_done(), within=TASK_TIMEOUT + GRACE, every=1)
     cluster.finish()
 
     # On a faster network, workers without pauses would cost much CPU time.
@@ -106,11 +133,14 @@ def lose_one_task_repeatedly(cluster) -> None:
     """Three workers in turn crash in the only map task, while a fourth waits. The fourth is then paused in the task."""
     idle = [cluster.worker(map_takes=1) for _ in range(4)]
     while idle:
-        cluster.wait_until(lambda: cluster.began["map"].keys() & idle or cluster.is_done(), within=PATIENCE, every=0.5)
+        cluster.wait_until(
+            lambda: cluster.began["map"].keys() & idle or cluster.is_done(), within=TASK_TIMEOUT + PATIENCE, every=0.5
+        )
         if cluster.is_done():  # a shrunk run has omitted a crash
             break
         worker = next((worker for worker in idle if worker in cluster.began["map"]), idle[0])
-        cluster.wait_for_call(worker, "map")
+        reason = f"it is idle, and no worker has started the only map task in the last {TASK_TIMEOUT + PATIENCE:g} s"
+        cluster.wait_for_call(worker, "map", within=0, reason=reason)
         idle.remove(worker)
         if idle:
             cluster.crash(worker)
@@ -152,6 +182,8 @@ def effects(run) -> range:
 def test_crash_at_each_effect(mapreduce_cluster, lab_run):
     """The only worker crashes after its first request; in the next job after its second, and so on.
 
+    In two more jobs, a worker joins when a lost task is overdue, and must get that task at once (requirement 5).
+
     On the real clock, the test tries only every fifth of these crashes, because each job takes 10 s.
     """
     for effect in effects(lab_run):
@@ -161,10 +193,27 @@ def test_crash_at_each_effect(mapreduce_cluster, lab_run):
         cluster.wait_until(lambda cluster=cluster, victim=victim: not cluster.is_at_work(victim), within=PATIENCE)
         if cluster.is_done():
             cluster.finish()
-            return
+            break
         cluster.sleep(TASK_TIMEOUT)
         cluster.worker()
         cluster.finish()
+
+    for function in ("map", "reduce"):
+        ask_for_an_overdue_task(mapreduce_cluster(SHORT, reduces=1), function)
+
+
+def ask_for_an_overdue_task(cluster, function: str) -> None:
+    """A worker crashes in the only task for `function`. The next worker may need only a little longer to get there."""
+    started = cluster.now
+    victim = cluster.worker(**{f"{function}_takes": 1})
+    cluster.wait_for_call(victim, function)
+    usual_delay = cluster.began[function][victim] - started
+    cluster.crash(victim)
+    cluster.sleep(TASK_TIMEOUT + GRACE)
+    if not cluster.is_done():  # or else a shrunk run has omitted the crash
+        reason = f"it joined when the only {function} task had been unfinished for {TASK_TIMEOUT + GRACE:g} s"
+        cluster.wait_for_call(cluster.worker(), function, within=usual_delay + GRACE, reason=reason)
+    cluster.finish()
 
 
 def give_up(cluster, function: str) -> str:

@@ -5,14 +5,14 @@ from __future__ import annotations
 import pytest
 
 from labrpc.base.verdict import Verdict
-from tester.clusters.mapreduce_cluster import MapReduceCluster
+from tester.clusters.mapreduce_cluster import PATIENCE, TASK_TIMEOUT, MapReduceCluster
 from tester.clusters.run import Options, Run
 from tester.engine.attempt import attempt
 from tester.engine.graded import graded_test, graded_tests
 from tester.instructor.samples import mutants
 from tester.instructor.samples.planted_changes import ChangedSolution, Replacement
 from tester.judge.control_results import RESULT_TYPES
-from tester.judge.graded_rules import JOB_ENDS, TASKS_GO_ON
+from tester.judge.graded_rules import JOB_ENDS, TASKS_GO_ON, WORKERS_LEAVE
 from tester.judge.job_output import ALL_KEYS, KEY_ONCE, OUTPUT_FILES, RIGHT_LINES, ExpectedOutput
 from tester.report.compose.evidence import Evidence
 from tester.report.compose.report import Report
@@ -142,10 +142,30 @@ def test_a_job_that_never_reduces_is_not_told_to_write_empty_files():
         cluster.wait_for_job()
 
 
-def test_a_job_must_stay_done(monkeypatch):
-    with MapReduceCluster(Run(1), {}) as cluster:
-        monkeypatch.setattr(cluster, "is_done", iter([True, False]).__next__)
+def test_a_job_must_stay_done(tmp_path):
+    solution = plant_mutant("timer-queues-a-finished-reduce-task", tmp_path)
+    with MapReduceCluster(Run(1, Options(solution=solution)), {}) as cluster:
+        cluster.worker()
+        cluster.wait_for_job()
+        cluster.sleep(TASK_TIMEOUT + 1)
         with breaks(JOB_ENDS):
+            cluster.wait_for_job()
+
+
+def test_the_time_limits_do_not_run_while_the_test_slows_down_a_call():
+    with MapReduceCluster(Run(1), {"in": "a"}, reduces=1) as cluster:
+        slow_worker = cluster.worker(map_takes=3 * PATIENCE)
+        cluster.wait_for_call(slow_worker, "map")
+        cluster.worker(reduce_takes=1.5 * PATIENCE)
+        cluster.finish()
+
+
+def test_a_worker_is_not_blamed_for_a_handler_that_never_returns(tmp_path):
+    change = Replacement("mapreduce/coordinator.py", "        return True\n", "        threading.Event().wait()\n")
+    ChangedSolution("changed", ROOT, "", [change]).write(tmp_path)
+    with MapReduceCluster(Run(1, Options(solution=tmp_path)), {}, reduces=1) as cluster:
+        cluster.worker()
+        with breaks(WORKERS_LEAVE, "coordinator"):
             cluster.finish()
 
 
