@@ -76,7 +76,7 @@ TOPICS: dict[str, Topic] = {
     **_rows(Topic(variable=Variable.LOG), "one-entry", "same-prefix", "terms-rise"),
     **_rows(Topic(variable=Variable.COMMIT, detail="commit"), "on-a-majority", "own-term", "commit-after-check"),
     **_rows(Topic(detail="commit"), "in-order", "same-command", "started-command"),
-    **_rows(Topic(variable=Variable.SNAPSHOT), "snapshot-state", "snapshot-ahead"),
+    **_rows(Topic(variable=Variable.SNAPSHOT), "snapshot-state", "snapshot-ahead", "no-old-snapshot"),
     **_rows(_WRONG, "apply-msg", "no-empty-msg"),
     # Raft's saved state
     **_rows(Topic(variable=Variable.TERM, picture="disk"), "term-saved", "own-vote-saved"),

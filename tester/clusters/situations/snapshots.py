@@ -5,10 +5,16 @@ from __future__ import annotations
 from collections.abc import Iterable
 
 from labrpc.simulation.held_messages import Flight, Treatment
+from labrpc.wire.journal import Saving, Sent
+from labrpc.wire.journal_search import latest, naming
 from tester.clusters.situations.situation import SNAPSHOT_AT, situation
 from tester.clusters.situations.stage import COPY, DROP, HOLD, MOMENT, Screen, Stage, replies, requests
 from tester.clusters.storm.calm import converge
+from tester.judge.graded_rules import NO_OLD_SNAPSHOT
 from tester.trace.raft_exchanges import APPEND, INSTALL
+
+CATCH_UP_TIME = 10.0
+"""The time limit in seconds that handout 2D gives a follower."""
 
 
 def _has_snapshot(stage: Stage, server: int) -> bool:
@@ -261,25 +267,30 @@ def restart_after_a_snapshot(stage: Stage) -> None:
     # If a design has messages of its own, the judge can tell that a follower is behind only once it has answered.
     if not stage.cluster.wait_until(lambda: stage.has_applied(2, SNAPSHOT_AT + 1), within=1):
         stage.cluster.demand_snapshot_kept(2, SNAPSHOT_AT)
-    converge(stage.cluster)
+    converge(stage.cluster, within=CATCH_UP_TIME)
     stage.aim("the leader stays the same", stage.shown_term(2) == term)
 
 
 @situation("delivers a snapshot from a replaced leader", compacting=(0,))
 def snapshot_of_an_old_term(stage: Stage) -> None:
-    """Warns if the snapshot is installed (Fig. 13, step 1). That is harmless by itself, because it is committed."""
+    """Checks that the snapshot is not installed (Fig. 13, step 1). The rule is advisory, as a snapshot is committed."""
     _lead_for(stage, 0, [1], SNAPSHOT_AT)
     _await_snapshot(stage, 0)
     stage.turn(0, [2], requests(HOLD, INSTALL))
     stage.await_held()
+    old_term = stage.shown_term(0)
     stage.elect(1, [2])
     disk = stage.cluster.coordinator.disk("2")
     earlier_snapshot = disk.durable.snapshot
     stage.release(0, aim="server 2 answers the snapshot of an old term")
     stage.linger()
     if disk.durable.snapshot != earlier_snapshot:  # only server 0 takes snapshots
-        stage.cluster.coordinator.warnings.append(
-            "server 2 installed a snapshot from the leader of an older term (Fig. 13, step 1); that costs no points, "
-            "because a snapshot contains only committed entries"
+        text = (
+            f"server 2 saved a snapshot that server 0 had sent in term {old_term}, although server 2 had already voted "
+            "in a newer term (Fig. 13, step 1: a server ignores a snapshot from the leader of an older term)"
+        )
+        request = latest(Sent, source="0", target="2", method=INSTALL)
+        stage.cluster.coordinator.rule_broken(
+            naming(NO_OLD_SNAPSHOT.broken(text, "2"), stage.cluster.journal, latest(Saving, host="2"), request)
         )
     stage.agree([0, 2])

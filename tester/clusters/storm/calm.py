@@ -21,16 +21,16 @@ That is enough to repair any log, even if a leader backs up one entry per heartb
 _WINDOW = 0.25
 
 
-def converge(cluster: Cluster) -> None:
+def converge(cluster: Cluster, *, within: float = PATIENCE) -> None:
     """Waits until each Raft has a leader, and all its servers have applied what that leader has committed.
 
     Raises:
-        AssertionError: that takes longer than `PATIENCE`.
+        AssertionError: that takes longer than `within` seconds.
     """
     since = cluster.coordinator.now
     for judge in cluster.rafts:
-        if not cluster.wait_until(lambda judge=judge: not judge.convergence.lack(since), within=PATIENCE):  # type: ignore[misc]
-            verdict = judge.convergence.lack(since, waited=PATIENCE)
+        if not cluster.wait_until(lambda judge=judge: not judge.convergence.lack(since), within=within):  # type: ignore[misc]
+            verdict = judge.convergence.lack(since, waited=within)
             assert verdict is not None
             if not verdict.events:
                 verdict = naming(verdict, cluster.journal, _latest_request_among(verdict.hosts))

@@ -10,7 +10,7 @@ from labrpc.base.verdict import RULES, Verdict
 from labrpc.errors import InvariantViolation
 from labrpc.virtual.host import Host
 from tester.clusters.run import Plan
-from tester.clusters.situations import commits, logs, races, snapshots
+from tester.clusters.situations import commits, logs, races, saves, snapshots
 from tester.clusters.situations.holds import each_place
 from tester.clusters.situations.situation import situation
 from tester.clusters.situations.stage import HOLD, NotReached, replies
@@ -74,6 +74,8 @@ SCRIPT_BY_MUTANT = {
     "logs-compared-before-the-term-is-entered": races.delayed_voter,
     "snapshot-reply-names-the-end-of-the-log": snapshots.snapshot_before_a_conflict,
     "applier-saves-the-acknowledged-snapshot": snapshots.restart_after_a_snapshot,
+    "start-leaves-the-save-to-a-thread": saves.slow_leader,
+    "repeated-append-does-not-wait-for-the-disk": saves.slow_follower,
     "deposed-leader-sends-a-snapshot": races.delayed_snapshot_sender,
     "known-term-spares-the-comparison-after-a-pre-vote": logs.vote_after_a_refusal,
     "late-thread-asks-in-the-next-election": races.repeated_candidate,

@@ -20,6 +20,8 @@ from tester.clusters.situations import (
     installs,
     logs,
     races,
+    resets,
+    saves,
     service_races,
     snapshots,
     submits,
@@ -40,7 +42,7 @@ from tests.harness.marks import weekly
 from tests.harness.solutions import NOT_OF_THE_LAB, plant, plant_mutant
 from tests.harness.tester.clusters.situations_in import situations_in
 
-FILES = votes, answers, timers, logs, commits, snapshots, installs, races
+FILES = votes, answers, timers, logs, commits, snapshots, installs, races, saves, resets
 SITUATIONS = situations_in(*FILES)
 RAFT_SCRIPTS = [
     *SITUATIONS.values(),
