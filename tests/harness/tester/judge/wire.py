@@ -18,7 +18,7 @@ MS = 1_000_000
 OTHER_FIELDS = "Raft.append_entries lacks the handout's fields, so the rules of logs and commitment were not checked"
 """The warning that `RaftWire.heartbeat` causes."""
 
-_NEVER_GRADED = EVERY_TERM_SAVED, NO_LATE_REQUEST, NO_LATE_VOTE
+_WAIVED_ADVICE = EVERY_TERM_SAVED, NO_LATE_REQUEST, NO_LATE_VOTE
 
 
 class RaftWire:
@@ -31,7 +31,7 @@ class RaftWire:
         self.now = 3_214_000_000
         self.count = 0
         self.warnings: list[str] = []
-        self.waiver = lambda rule: "is advice" if rule in _NEVER_GRADED else ""
+        self.waiver = lambda rule: "is advice" if rule in _WAIVED_ADVICE else ""
         self.waived, self.waived_texts, self.warning_listeners = {}, {}, []
         self.journal, self.disturbance = Journal(), FixedDisturbance()
         self.group = RaftGroup(self, self, servers, group)  # type: ignore[arg-type]

@@ -19,6 +19,7 @@ from tester.instructor.samples import correct_designs
 from tester.instructor.samples.planted_changes import CORRECT
 from tester.judge.graded_rules import FAST_PUTS, FEW_RPCS
 from tester.judge.progress import APPLIED_IN_TIME
+from tester.judge.saved_first import EVERY_TERM_SAVED
 from tester.parts import PARTS
 from tester.trace.payload_decoding import message_body
 from tests.harness.conftest import ROOT, FixedDisturbance
@@ -71,7 +72,7 @@ def test_a_correct_solution_of_another_design_passes(planted, name, test):
 def test_what_a_variant_lacks_is_demanded(planted, name, test):
     error = attempt(test, 1, solution=planted(name))
     # One step for each heartbeat needs few requests per second, but does not finish in time.
-    rules = [APPLIED_IN_TIME] if name == "one-step-a-heartbeat" else [FEW_RPCS, FAST_PUTS]
+    rules = [APPLIED_IN_TIME] if name == "one-step-a-heartbeat" else [FEW_RPCS, FAST_PUTS, EVERY_TERM_SAVED]
     assert Verdict.of(error).breaks(*rules)
 
 
