@@ -18,6 +18,7 @@ from labrpc.errors import UsageError
 from labrpc.wire.journal import Booted
 from tester.base.text import contrasted, short_repr
 from tester.judge.applied_commands import AppliedLogs
+from tester.judge.clerk_pace import Pace, pace_of
 from tester.judge.clerk_rules import CERTAIN_NO_KEY, JUSTIFIED_MAYBE, ClerkRules
 from tester.judge.control_results import checked
 from tester.judge.history_clock import HistoryClock, host_of
@@ -113,11 +114,6 @@ class Clerk:
         """Returns an error message with the result of the latest operation, followed by `why`; see `Clerks.blame`."""
         return self._clerks.told(self.latest, why)
 
-    def source(self) -> str:
-        """Returns a clause that names who answered the latest operation, or "" if unknown."""
-        who = self._clerks.who_answered(self.latest)
-        return f"; that answer came from {who}" if who else ""
-
     def what_it_did(self, since: float, until: float) -> str:
         """Describes the requests that the client sent between two times (in seconds), or how long it was silent."""
         return self._clerks.story().what_it_did(self.name, round(since * 1e9), round(until * 1e9))
@@ -134,6 +130,10 @@ class Clerk:
         """How many requests the client has sent to servers so far."""
         return self._clerks.rules.requests.get(self.name, 0)
 
+    def pace(self) -> Pace:
+        """Measures how the client has spaced its requests throughout its current or latest call."""
+        return pace_of(self._clerks.coordinator.journal, self.name)
+
     def lock(self, name: str) -> Lock:
         """Returns a handle with which this client acquires and releases the lock `name`."""
         return Lock(self, name)
@@ -141,10 +141,6 @@ class Clerk:
     @property
     def rules(self) -> ClerkRules:
         return self._clerks.rules
-
-    def who_wrote_over(self, key: str) -> str:
-        """Describes who overwrote this client's put to the lock `key`, for an error message. "" if unknown."""
-        return self._clerks.rules.who_wrote_over(self.name, key)
 
     def leave(self) -> None:
         """Stops the client for good."""
@@ -184,18 +180,24 @@ class Lock:
         self._name = name
 
     def acquire(self) -> None:
-        """Waits until this client holds the lock."""
-        self._clerk.call("acquire", self._name)
+        """Waits until this client holds the lock. The run fails if the lock then has two holders."""
+        self._acquire("acquire")
 
     def acquire_with_another(self) -> None:
         """Acquires the same lock through a second `Lock` object of this client."""
-        self._clerk.call("acquire_with_another", self._name)
+        self._acquire("acquire_with_another")
+
+    def _acquire(self, control: str) -> None:
+        clerk = self._clerk
+        clerk.call(control, self._name)
+        if clerk._clerks.coordinator.is_up(clerk.name):  # the call also ends if the client crashes
+            clerk.rules.lock_acquired(clerk.name, self._name)
 
     def release(self) -> None:
-        releasing = self._clerk.rules.releasing
-        releasing[self._clerk.name] = self._name
+        rules = self._clerk.rules
+        rules.begin_release(self._clerk.name, self._name)
         self._clerk.call("release", self._name)
-        del releasing[self._clerk.name]
+        del rules.releasing[self._clerk.name]
         self._clerk._clerks.obstacle_ends()
 
 
@@ -242,7 +244,10 @@ class Clerks:
         cluster.journal.subscribe(self._booted, [Booted])
 
     def call(self, host: str, control: str, *args: Any) -> Any:
-        """Calls a method of a client's program. Its time limit starts anew at each `obstacle_ends`."""
+        """Calls a method of a client's program.
+
+        The time limit starts again at each `obstacle_ends`, and does not run while the client can reach no majority.
+        """
         self._hosts_in_a_call.append(host)
         try:
             return self.coordinator.control(
@@ -252,19 +257,30 @@ class Clerks:
             self._hosts_in_a_call.remove(host)
 
     def _start_of_limit(self, host: str) -> int:
-        # A test may keep `host` disconnected until another client's call returns. If that call hangs, it is to blame.
         own_groups = self._groups_in_reach(host)
+        if not own_groups:
+            return self.coordinator.now
+        # A test may keep `host` away from one group until another client's call returns. Then that call is to blame.
         if any(own_groups < self._groups_in_reach(other) for other in self._hosts_in_a_call):
             return self.coordinator.now
         return self._possible_since
 
     def _groups_in_reach(self, host: str) -> set[str]:
-        """Returns the groups in which `host` can exchange messages with a majority of the servers."""
-        is_open = self.coordinator.network.is_open
-        reached_servers = [server for server in self._servers if is_open(host, server) and is_open(server, host)]
-        reached_by_group = Counter(map(group_of, reached_servers))
+        """Returns the groups in which `host` can reach a majority that could elect one of its members."""
         size_by_group = Counter(map(group_of, self._servers))
-        return {group for group, size in size_by_group.items() if 2 * reached_by_group[group] > size}
+        reached_servers = [server for server in self._servers if self._can_talk(host, server)]
+        groups = set()
+        for leader in reached_servers:
+            group = group_of(leader)
+            members = (server for server in reached_servers if group_of(server) == group)
+            voters = [server for server in members if server == leader or self._can_talk(leader, server)]
+            if 2 * len(voters) > size_by_group[group]:
+                groups.add(group)
+        return groups
+
+    def _can_talk(self, host: str, other: str) -> bool:
+        network = self.coordinator.network
+        return network.is_open(host, other) and network.is_open(other, host)
 
     def obstacle_ends(self) -> None:
         """Records that the test has ended a fault, restarted a server or released a lock. A client may have waited."""
@@ -351,10 +367,6 @@ class Clerks:
         """Returns the trace of the run so far. This reads the whole journal, so use it only for error messages."""
         return OperationStory(read(self.coordinator.journal))
 
-    def who_answered(self, operation: Operation) -> str:
-        """Names the server that answered `operation`, with hints why the answer may be wrong. "" if unknown."""
-        return self._answerer(operation, self.story()).told
-
     def _answerer(self, operation: Operation, story: OperationStory) -> Answerer:
         if self._applied is None:
             return Answerer()
@@ -388,6 +400,8 @@ class Clerks:
             messages = story.retry_of(operation)
             if fields.get("nothing_failed"):
                 rule = JUSTIFIED_MAYBE
+                if fields["sent_again_after"]:  # a server's answer has forced the clerk to retry
+                    hosts.insert(0, messages[0].target)
         else:
             for what, who in self._answerers(operation, story):
                 clauses.append(f"{what} was answered by {who.told}")

@@ -1,7 +1,7 @@
 """Traffic for the tests of parts 4A and 4B: clients put and get while servers crash and the network is partitioned.
 
 three times:  clients work  ||  partitions  ||  crashes   -->  network healed, clients done  -->  all servers restart
-each time:    the key's version matches the number of puts, and the whole history is linearizable
+each time:    the whole history is linearizable
 """
 
 from __future__ import annotations
@@ -36,7 +36,7 @@ That is three puts per heartbeat interval of 100 ms, so a service is too slow if
 
 
 class TrafficClient:
-    """A client that puts and gets at random, and counts how many of its puts ended in OK and in MAYBE."""
+    """A client that puts and gets at random."""
 
     def __init__(self, cluster: Cluster, clerk: Clerk, keys: list[str], longest_pause: float) -> None:
         self._cluster = cluster
@@ -46,8 +46,6 @@ class TrafficClient:
         self._versions = dict.fromkeys(keys, 0)
         """The version that this client believes each key to have."""
         self._count = 0
-        self.ok = 0
-        self.maybe = 0
 
     def work(self, goes_on: Callable[[], bool]) -> None:
         """Puts and gets at random, with pauses in between, while `goes_on()` is true."""
@@ -65,10 +63,7 @@ class TrafficClient:
         err = self._clerk.put(key, f"{self._clerk.name}-{self._count}", self._versions[key])
         if err == "OK":
             self._versions[key] += 1
-            self.ok += 1
         else:
-            if err == "MAYBE":
-                self.maybe += 1
             _, self._versions[key], _ = self._clerk.get(key)
 
 
@@ -90,8 +85,7 @@ def run_traffic(
         most_raft_state: bytes of Raft state that each server may have at the end of each iteration.
 
     Raises:
-        AssertionError: the key's version does not match the number of puts, the history is not linearizable, or a
-            server has too much Raft state.
+        AssertionError: the history is not linearizable, or a server has too much Raft state.
     """
     keys = [f"k{number}" for number in range(100)] if random_keys else ["k"]
     observer = cluster.clerk()
@@ -101,9 +95,9 @@ def run_traffic(
         cluster.network.heal()
         if crashes:
             _restart_all(cluster)
-        cluster.assert_linearizable()  # before the versions are counted, since it names the operation that is wrong
         if not random_keys:
-            _demand_versions(cluster, observer, workers)
+            observer.get("k")  # shows whether the latest puts have survived
+        cluster.assert_linearizable()
         if most_raft_state is not None:
             cluster.sleep(1)  # entries that the faults kept from being committed can be compacted only now
             demand_short_logs(cluster, most_raft_state)
@@ -160,16 +154,6 @@ def _restart_all(cluster: ReplicatedKVCluster) -> None:
     cluster.sleep(cluster.random.between(0.1, 0.5))
     for server in range(cluster.n):
         cluster.start(server)
-
-
-def _demand_versions(cluster: Cluster, observer: Clerk, workers: list[TrafficClient]) -> None:
-    _, version, _ = observer.get("k")
-    ok, maybe = sum(worker.ok for worker in workers), sum(worker.maybe for worker in workers)
-    with cluster.examining(key="k"):
-        assert ok <= version <= ok + maybe, (
-            f"the key has version {version} after {ok} puts that returned OK and {maybe} that returned MAYBE (each OK "
-            f"must add 1, and each MAYBE 0 or 1){observer.source()}"
-        )
 
 
 def put_alone(clerk: Clerk, key: str, value: str, version: int) -> None:

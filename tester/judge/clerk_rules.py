@@ -156,6 +156,8 @@ class ClerkRules:
         """Message number of a reply in flight -> (the attempt that it answers, its payload, its event number)."""
         self._versions: dict[tuple[str, str | None], int] = {}
         """(clerk, key) -> the highest version that a reply has shown to the clerk."""
+        self._holders: dict[str, str] = {}
+        """lock -> the clerk whose `acquire` has returned, and whose `release` the test has not called yet."""
         self.releasing: dict[str, str] = {}
         """clerk -> the lock that it is releasing."""
         self._puts: dict[int, tuple[str, Record]] = {}
@@ -218,7 +220,7 @@ class ClerkRules:
         lock = self.releasing.get(death.host)
         if lock is None or not self._is_overwritten(death.host, lock):
             return
-        clause = self.who_wrote_over(death.host, lock) or f"clerk {death.host[1:]}'s lock was overwritten"
+        clause = self.who_wrote_over(death.host, lock) or f"another clerk was the last to write to lock {lock!r}"
         text = f"{clause}, and release() failed: {death.text}"
         self._coordinator.rule_broken(self.lock_taken(text, death.host, lock))
 
@@ -236,6 +238,32 @@ class ClerkRules:
     def _is_overwritten(self, clerk: str, key: str) -> bool:
         """Whether the latest put to `key` that took effect is another clerk's."""
         return next((writer for writer, written in reversed(self._done) if written == key), clerk) != clerk
+
+    def lock_acquired(self, clerk: str, lock: str) -> None:
+        """Records that an `acquire` call of `clerk` has returned, and ends the run if the lock has a holder.
+
+        A client that has crashed holds nothing, so a course's locks may expire.
+        """
+        holder = self._holders.get(lock)
+        self._holders[lock] = clerk
+        if holder is None or not self._coordinator.is_up(holder):
+            return
+        if holder == clerk:
+            text = (
+                f"clerk {clerk[1:]} got lock {lock!r} through a second Lock object while the first one held it; each "
+                "Lock object must count as a separate holder"
+            )
+        else:
+            text = f"clerk {clerk[1:]} got the lock while clerk {holder[1:]} held it"
+            if cause := self.who_wrote_over(holder, lock):
+                text += f"; {cause}"
+        self._coordinator.rule_broken(self.lock_taken(text, holder, lock, clerk))
+
+    def begin_release(self, clerk: str, lock: str) -> None:
+        """Records that the test calls `release`. From now on, another client may get the lock."""
+        self.releasing[clerk] = lock
+        if self._holders.get(lock) == clerk:
+            del self._holders[lock]
 
     def lock_taken(self, text: str, holder: str, key: str, taker: str = "") -> Verdict:
         """Returns the verdict that `holder` has lost the lock `key`: to `taker`, if that clerk has acquired it."""
@@ -304,10 +332,9 @@ def _get_violations(asked: KvInput, result: KvOutput, attempts: list[_Attempt]) 
         for attempt in _answered(attempts)
     ]
     if (result.err, result.value, result.version) not in replies:
-        yield (
-            TOLD_RESULT,
-            f"{returned}, value {result.value!r}, version {result.version}, but no server sent that result",
-        )
+        why = "received no such reply" if attempts else f"sent no {_GET} request for this key"
+        returned += f", value {result.value!r}, version {result.version}"
+        yield TOLD_RESULT, f"{returned}, but the clerk {why} during the call"
 
 
 def _put_violations(
@@ -323,8 +350,8 @@ def _put_violations(
         if violation := _needless_maybe(returned, attempts, answers):
             yield violation
     elif result.err not in answers:
-        text = f"{returned}, but no server answered {result.err}; a clerk must pass on the server's answer"
-        yield TOLD_RESULT, text
+        why = "the clerk received no such reply during the call" if attempts else _NO_ATTEMPT
+        yield TOLD_RESULT, f"{returned}, but {why}; a clerk must pass on the server's answer"
 
     # A refusal promises that the put has no effect, but it speaks only for the attempt that was refused.
     unanswered = [attempt for attempt in attempts if attempt.reply is None]
@@ -333,18 +360,24 @@ def _put_violations(
         yield rule, f"{returned}, but {why}"
 
 
+_NO_ATTEMPT = f"the clerk sent no {_PUT} request with this key, value and version during the call"
+
 _BROKEN_PROMISES = {
-    "VERSION": (CERTAIN_VERSION, "one attempt got no reply and may have taken effect (the result must be MAYBE)"),
+    "VERSION": (
+        CERTAIN_VERSION,
+        "the clerk received no reply to one attempt, and cannot know whether it took effect (the result must be MAYBE)",
+    ),
     "NO_KEY": (
         CERTAIN_NO_KEY,
-        "one attempt got no reply and may still take effect, once the key exists (the result should be MAYBE)",
+        "the clerk received no reply to one attempt, and cannot know whether it will take effect once the key exists "
+        "(the result should be MAYBE)",
     ),
 }
 """For each refusal, the rule that a clerk breaks by returning it too surely, and the explanation."""
 
 
 def _answers_to_put(asked: KvInput, attempts: list[_Attempt], gets: list[_Attempt]) -> set[str | None]:
-    """Returns what servers have answered to a put. A get that shows another version counts as a refusal."""
+    """Returns the answers that a put's clerk has received. A get that shows another version counts as a refusal."""
     answers: set[str | None] = {err_of(attempt.reply) for attempt in _answered(attempts)}
     for version in {get.shown_version for get in gets} - {None, asked.version}:
         answers.add("VERSION" if version else "NO_KEY")
@@ -354,13 +387,13 @@ def _answers_to_put(asked: KvInput, attempts: list[_Attempt], gets: list[_Attemp
 def _needless_maybe(returned: str, attempts: list[_Attempt], answers: set[str | None]) -> tuple[Rule, str] | None:
     """Returns the violation if a put ended in MAYBE although its clerk knew more, or had to keep trying."""
     if not answers & {"OK", "VERSION", "NO_KEY"}:
-        why = "but no server answered VERSION; a clerk must retry until a server accepts or refuses the put"
-        return TOLD_RESULT, f"{returned}, {why}"
+        why = "the clerk received neither OK nor a refusal during the call" if attempts else _NO_ATTEMPT
+        return TOLD_RESULT, f"{returned}, but {why}; a clerk must retry until a server accepts or refuses the put"
     if not answers & {"VERSION", "NO_KEY"}:
-        why = "though a server answered OK and none refused the put; the clerk must return OK"
+        why = "though the clerk received OK and no refusal; the clerk must return OK"
         return JUSTIFIED_MAYBE, f"{returned}, {why}"
     if not attempts:
-        return JUSTIFIED_MAYBE, f"{returned}, though the clerk never sent the request"
+        return JUSTIFIED_MAYBE, f"{returned}, though {_NO_ATTEMPT}"
     # An attempt that was answered with WRONG_GROUP counts too: the answer may have come after the clerk's timeout.
     if len(attempts) == 1 and _answered(attempts) and err_of(attempts[0].reply) in ("VERSION", "NO_KEY"):
         why = "after its only attempt was refused; the put certainly had no effect, so return the server's error"

@@ -7,6 +7,7 @@ A correct RSM executes the same commands in the same order on each replica, each
 
 from __future__ import annotations
 
+from collections.abc import Container
 from dataclasses import dataclass
 from typing import Any
 
@@ -85,11 +86,15 @@ def unrestored(records: dict[int, ReplicaRecord]) -> Verdict | None:
     return None
 
 
-def difference(records: dict[int, ReplicaRecord]) -> Verdict | None:
+def difference(records: dict[int, ReplicaRecord], *, possible: Container[int] = ()) -> Verdict | None:
     """Compares the replicas' numbers of changes. Returns a verdict on a replica that differs, or None.
 
     The verdict says since which index the replica differs. A replica that has taken fewer commands also gets a verdict,
     so all replicas must have had time to execute every committed command.
+
+    Args:
+        possible: the numbers of changes that the test's requests can have made. The verdict prefers to name a replica
+            with another number, even if most replicas agree with that one.
     """
     last = max((record.last for record in records.values()), default=0)
     for server, record in records.items():
@@ -101,7 +106,7 @@ def difference(records: dict[int, ReplicaRecord]) -> Verdict | None:
         groups.setdefault(record.done, []).append(server)
     if len(groups) < 2:
         return None
-    *_, (odd, *_), most = sorted(groups.values(), key=len)
+    *_, (odd, *_), most = sorted(groups.values(), key=lambda group: (records[group[0]].done in possible, len(group)))
     one, other = records[odd], records[most[0]]
     since = _divergence_index(one, other)
     for record, peer in ((one, most[0]), (other, odd)):
@@ -114,6 +119,8 @@ def difference(records: dict[int, ReplicaRecord]) -> Verdict | None:
                 f"executed {had} counter operations before that index than server {replica}; a snapshot must hold "
                 "exactly the state at its index"
             )
+            if not more:  # a late restore() undoes the commands that the reader has executed in the meantime
+                text += ", and must be restored before any later command is executed"
             return RIGHT_COUNT.broken(text, replica, peer, index=since)
 
     began = since > max(one.first, other.first)
@@ -124,13 +131,19 @@ def difference(records: dict[int, ReplicaRecord]) -> Verdict | None:
         f"({counts[1]})"
     )
     if began:
-        rule = "every server must execute each committed command, whether submit() waits for it or not"
-        if min(record.done_before(since) - record.done_before(since - 1) for record in (one, other)):
-            rule = "each command must be executed only once"
+        rule = _broken_promise(one, other, since - 1)
         return RIGHT_COUNT.broken(f"{summary}: {rule}", odd, *most, index=since - 1)
     early = [server for server, record in records.items() if record.first == 1 and record.done_before(1)]
     summary += f"; server {early[0]} executed operations before any command came out of apply_ch" if early else ""
     return RIGHT_COUNT.broken(summary, odd, *most)
+
+
+def _broken_promise(odd: ReplicaRecord, other: ReplicaRecord, index: int) -> str:
+    """Says what the replica `odd` should have done with the command at `index`, at which it begins to differ."""
+    have_both_executed = all(record.done_before(index + 1) != record.done_before(index) for record in (odd, other))
+    if have_both_executed and odd.done > other.done:
+        return "each command must be executed only once"
+    return "every server must execute each committed command, whether submit() waits for it or not"
 
 
 def _divergence_index(one: ReplicaRecord, other: ReplicaRecord) -> int:

@@ -86,7 +86,7 @@ TOPICS: dict[str, Topic] = {
     **_rows(_WRONG, "term-stays", "learns-term", "checks-heartbeats", "sends-its-log", "reply-fields"),
     # Stores, locks and state machines
     "submit-succeeds": Topic("stuck", detail="commit"),
-    "gets-its-result": _STUCK,
+    **_rows(_STUCK, "gets-its-result", "same-state"),
     **_rows(_WRONG, "linearizable", "right-result", "known-result", "told-result", "justified-maybe"),
     **_rows(_WRONG, "certain-version", "certain-no-key", "one-holder", "fast-puts", "takes-snapshots"),
     **_rows(_WRONG, "right-count", "distinct-results", "own-result", "unchanged-command"),

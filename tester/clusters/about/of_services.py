@@ -59,7 +59,8 @@ def _acquire(cluster: KVCluster) -> None:
     if not _has_put_a_lock(cluster):
         with cluster.examining():
             raise SUBJECT_OCCURS.failed(
-                "acquire() has written nothing to the store, so no other client can know who holds a lock", clerk.name
+                "acquire() returned without sending a put request, so no other client can know who holds the lock",
+                clerk.name,
             )
 
 
@@ -120,8 +121,8 @@ def _move_a_shard(cluster: ShardCluster, *, is_interrupted: bool = False, is_rep
         cluster.change_to(new)
     if not cluster.rules.has_moved():
         text = (
-            f"configuration {new.number} gives shard {_SHARD} to group {target}, but no group has installed a shard; "
-            "the controller must send the new owner an install request"
+            f"configuration {new.number} gives shard {_SHARD} to group {target}, but no group has accepted an install "
+            "request; the controller must send one to the new owner"
         )
         with cluster.examining(latest_result("change_to", "recover")):
             raise SUBJECT_OCCURS.failed(text, cluster.controller.name, shard=_SHARD)

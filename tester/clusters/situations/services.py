@@ -17,7 +17,7 @@ from tester.clusters.clerks import Clerk
 from tester.clusters.cluster import Task
 from tester.clusters.service_cluster import ReplicatedKVCluster, RSMCluster, returning
 from tester.clusters.situations.stage import MOMENT, NotReached, Stage
-from tester.judge.graded_rules import DISTINCT_RESULTS, GETS_ITS_RESULT, OWN_RESULT
+from tester.judge.graded_rules import DISTINCT_RESULTS, GETS_ITS_RESULT
 
 __tracebackhide__ = True
 
@@ -125,7 +125,6 @@ class CounterService(Service):
 
     def _value_of(self, call: Task) -> int:
         value: int = call.join()[1]
-        self._cluster.assert_number(value)
         return value
 
     def begin_alone(self) -> Task:
@@ -137,11 +136,6 @@ class CounterService(Service):
 
     def finish_replaced(self, call: Task) -> None:
         self.stage.until(lambda: call.done, "the old leader's submit returns")
-        err, value = call.join()
-        if err == "OK":
-            text = f"{_result_of(call)} on server 0, though the test has blocked its AppendEntries during the call"
-            with self._cluster.examining(call):
-                raise OWN_RESULT.failed(text, 0, has_value=value is not None)
 
     def finish_promptly(self, *calls: Task) -> None:
         """Also checks that a call which is still waiting when its request has been executed returns OK."""

@@ -6,14 +6,14 @@ import itertools
 from collections.abc import Callable, Collection, Mapping, Sequence
 from typing import Any
 
-from labrpc.base.host_names import host_title, is_clerk
+from labrpc.base.host_names import is_clerk
 from tester.clusters.clerks import Clerk
 from tester.clusters.cluster import Cluster
 from tester.clusters.kv_traffic import MOST_RAFT_STATES, demand_short_logs
 from tester.clusters.mapreduce_cluster import MapReduceCluster
 from tester.clusters.raft_cluster import RaftCluster, RaftServer
 from tester.clusters.run import Run
-from tester.clusters.service_cluster import KVCluster, ReplicatedKVCluster, RSMCluster, RSMServer, WithClerks, returning
+from tester.clusters.service_cluster import KVCluster, ReplicatedKVCluster, RSMCluster, RSMServer, WithClerks
 from tester.clusters.storm.adversary import CLIENTS_BEAR, Storm
 from tester.clusters.storm.calm import demand_rest
 from tester.clusters.storm.draws import Draws
@@ -23,7 +23,7 @@ from tester.clusters.storm.late import LateJob
 from tester.clusters.storm.mix import Job
 from tester.clusters.storm.streaks import Operation
 from tester.clusters.storm.themes import BACKLOG, COMEBACK, STREAKS, THEMES
-from tester.judge.graded_rules import DISTINCT_RESULTS, RIGHT_COUNT
+from tester.judge.graded_rules import RIGHT_COUNT
 
 __tracebackhide__ = True
 
@@ -112,18 +112,13 @@ def rsm_storm(build: Callable[..., RSMCluster], run: Run) -> None:
             if err != "OK":
                 return
             cluster.unsure -= 1
-            text = f"an increment at server {server.name} returned {value!r:.40}"
-            if value in results:
-                with cluster.examining(cluster.latest_call(), returning(value, count=2)):
-                    raise DISTINCT_RESULTS.failed(
-                        f"{text}, as an earlier one did; each increment must return a different value", server.name
-                    )
             results.append(value)
-            if type(value) is not int or not highest < value <= len(results) + cluster.unsure:
+            if not highest < value <= len(results) + cluster.unsure:
                 with cluster.examining():
                     raise RIGHT_COUNT.failed(
-                        f"{text}, expected more than {highest} (the counter's earlier value) and at most "
-                        f"{len(results) + cluster.unsure} (the number of increments)",
+                        f"an increment at server {server.name} returned {value}, expected more than {highest} (the "
+                        f"counter's earlier value) and at most {len(results) + cluster.unsure} (the number of "
+                        "increments)",
                         server.name,
                     )
 
@@ -264,17 +259,11 @@ def kv_storm(build: Callable[..., KVCluster], run: Run) -> None:
     storm = Storm(run)
     cluster = build(time_limit=TIME_LIMIT)
     keys = KeyWork(cluster, "abc"[: storm.random.choice(1, 1, 3)], storm.random.choice(1, 2, 4))
-    holders: list[Clerk] = []
 
     def hold_the_lock(random: Draws, clerk: Clerk) -> None:
         for _ in range(random.spread(1, 3)):
             clerk.lock("lock").acquire()
-            if holders:
-                text = f"{host_title(clerk.name)} got the lock while {host_title(holders[0].name)} held it"
-                raise clerk.rules.lock_taken(text, holders[0].name, "lock", clerk.name).error()
-            holders.append(clerk)
             cluster.sleep(random.seconds(0.0001, 0.5))
-            holders.clear()
             clerk.lock("lock").release()
 
     def take_a_free_lock() -> None:

@@ -7,7 +7,7 @@ import pytest
 from labrpc.base.verdict import ASSERTION, Verdict
 from tester.clusters.run import Options, Run
 from tester.clusters.service_cluster import RSMCluster
-from tester.judge.graded_rules import OWN_RESULT, RIGHT_COUNT
+from tester.judge.graded_rules import OWN_RESULT, RIGHT_COUNT, SAME_STATE
 from tester.judge.replica_records import ReplicaRecord, difference, unrestored
 from tests.harness.solutions import attempt, plant_mutant
 from tests.harness.verdicts import assert_breaks, golden
@@ -23,7 +23,8 @@ PARTITION = "test_rsm_leader_partition"
         ("snapshot-beside-the-applying", "test_rsm_snapshot", RIGHT_COUNT),
         ("given-up-request-not-done", "test_rsm_given_up", RIGHT_COUNT),
         ("only-the-asked-server-does-it", "test_rsm_basic", RIGHT_COUNT),
-        ("answered-before-agreed", "test_rsm_basic", RIGHT_COUNT),
+        ("answered-before-agreed", "test_rsm_basic", OWN_RESULT),
+        ("follower-reads-every-15-seconds", "test_rsm_basic", SAME_STATE),
         ("snapshot-without-restore", "test_rsm_snapshot", RIGHT_COUNT),
         ("lost-submits-are-ok", PARTITION, OWN_RESULT),
         ("submit-without-check-of-id", PARTITION, OWN_RESULT),
@@ -71,6 +72,11 @@ def test_records_are_compared(records, odd, index):
     else:
         assert_breaks(found, RIGHT_COUNT, odd, index=index)
         golden(found.text)
+
+
+def test_a_majority_with_an_impossible_count_is_not_taken_for_right():
+    records = {0: record([0, 1, 2, 3]), 1: record([0, 1, 1, 2]), 2: record([0, 1, 1, 2])}
+    assert_breaks(difference(records, possible=[3]), RIGHT_COUNT, 1, 0, index=2)
 
 
 @pytest.mark.parametrize("restored", [[7, 8, 9], [3, 4, 5]], ids=["too-new", "too-old"])

@@ -21,7 +21,7 @@ from tester.clusters.clerks import RIGHT_RESULT
 from tester.clusters.run import Options, Run
 from tester.clusters.service_cluster import KVCluster, ReplicatedKVCluster, RSMCluster
 from tester.judge.clerk_rules import CERTAIN_VERSION, JUSTIFIED_MAYBE, ONE_HOLDER, TOLD_RESULT
-from tester.judge.graded_rules import FAST_PUTS, RIGHT_COUNT
+from tester.judge.graded_rules import FAST_PUTS, OWN_RESULT
 from tester.judge.linearizability import LINEARIZABLE
 from tester.trace.journal_reader import read
 from tests.harness.solutions import attempt, changed_reference, plant_mutant
@@ -167,7 +167,7 @@ def test_a_lock_that_is_held_cannot_be_taken_again(run):
 def test_a_client_that_gets_no_answer_is_named(run):
     with KVCluster(run) as cluster:
         clerk = cluster.clerk()
-        cluster.network.disconnect(0)
+        cluster.network.lag(0, 100)
         with breaks(CALLS_RETURN, "c0", call="get"):
             clerk.get("k")
 
@@ -191,14 +191,14 @@ def test_a_client_that_gets_no_answer_is_named(run):
         ("submit-waits-for-ever", "test_rsm_leader_partition", CALLS_RETURN),
         ("submit-hangs-after-kill", "test_rsm_shutdown", ENDS_AFTER_KILL),
         ("reader-stops-after-kill", "test_rsm_restart_submit", ENDS_AFTER_KILL),
-        ("answered-before-agreed", "test_rsm_basic", RIGHT_COUNT),
+        ("answered-before-agreed", "test_rsm_basic", OWN_RESULT),
         ("no-snapshots", "test_rsm_snapshot", ASSERTION),
         ("get-from-own-state", "test_one_partition", RIGHT_RESULT),
         ("clerk-waits-for-a-dead-leader", "test_one_partition", CALLS_RETURN),
         ("applies-twice-after-failover", "test_concurrent", TOLD_RESULT),
         ("slow-submit", "test_speed", FAST_PUTS),
         ("snapshot-holds-history", "test_snapshot_size", ASSERTION),
-        ("snapshot-misses-versions", "test_snapshot_recover", ASSERTION),
+        ("snapshot-misses-versions", "test_snapshot_recover", LINEARIZABLE),
         ("snapshot-from-leader-ignored", "test_snapshot_rpc", RIGHT_RESULT),
         ("lease-longer-than-an-election", "test_old_leader", LINEARIZABLE),
         ("empty-values-not-in-snapshot", "test_snapshot_rpc", RIGHT_RESULT),

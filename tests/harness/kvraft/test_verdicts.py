@@ -18,8 +18,8 @@ pytestmark = pytest.mark.slow
     ("mutant", "test", "rule"),
     [
         ("equal-put-is-ok", "test_basic", RIGHT_RESULT),
-        ("followers-answer-gets", "test_basic", ASSERTION),
-        ("says-no-key-when-a-get-fails", "test_one_partition", RIGHT_RESULT),
+        ("followers-answer-gets", "test_basic", LINEARIZABLE),
+        ("says-no-key-when-a-get-fails", "test_one_partition", LINEARIZABLE),
         ("snapshot-of-what-is-new", "test_snapshot_rpc", RIGHT_RESULT),
         ("clerk-pause-grows-without-end", "test_no_majority", ASSERTION),
         ("clerk-gives-up-too-early-on-a-busy-leader", "test_speed", JUSTIFIED_MAYBE),
@@ -36,5 +36,5 @@ def test_a_verdict_names_the_cause(tmp_path, mutant, test, rule):
 def test_a_history_that_is_wrong_since_a_restore_names_the_snapshot(tmp_path):
     solution = plant_mutant("restore-keeps-what-it-has", tmp_path)
     error = attempt("test_snapshot_recover_many_clients", 16, solution=solution)
-    assert_breaks(Verdict.of(error), LINEARIZABLE, "c11", "c19", 0, 4, index=67, call="get")
+    assert_breaks(Verdict.of(error), LINEARIZABLE, "c1", "c19", 0, 4, index=67, call="get")
     golden(str(error))

@@ -517,12 +517,12 @@ CLERKS = {
     "answers a get from its memory": (
         '        reply, _ = self._ask("KV.get", GetArgs(key))\n        return reply.value, reply.version, reply.err',
         "        reply, _ = self._ask(\"KV.get\", GetArgs(key))\n        return 'I remember', 1, Err.OK",
-        r"^clerk \d+'s get\(.*\) returned OK, value 'I remember', version 1, but no server sent that result",
+        r"^clerk \d+'s get\(.*\) returned OK, value 'I remember', version 1, but the clerk received no such",
     ),
     "answers a put without asking": (
         '        reply, attempts = self._ask("KV.put", PutArgs(key, value, version))',
         "        return Err.OK",
-        r"^clerk \d+'s put\(.*\) returned OK, but no server answered OK",
+        r"^clerk \d+'s put\(.*\) returned OK, but the clerk sent no KV.put request",
     ),
     "answers what is no answer": (
         '        reply, attempts = self._ask("KV.put", PutArgs(key, value, version))',
@@ -535,7 +535,7 @@ CLERKS = {
         "        import kvraft.rpc\n"
         "        self.servers[0].call('KV.get', GetArgs(key), timeout=0)\n"
         "        return Err.OK",
-        r"^clerk \d+'s put\(.*\) returned OK, but no server answered OK",
+        r"^clerk \d+'s put\(.*\) returned OK, but the clerk sent no KV.put request",
     ),
 }
 

@@ -13,6 +13,7 @@ from tester.clusters.clerks import RIGHT_RESULT
 from tester.clusters.run import Run
 from tester.clusters.service_cluster import KVCluster, ReplicatedKVCluster
 from tester.clusters.txn_cluster import TxnCluster
+from tester.judge.clerk_rules import ONE_HOLDER
 from tester.judge.control_results import RESULT_TYPES
 from tester.judge.linearizability import LINEARIZABLE, SERIALIZABLE
 from tester.porcupine import KvOutput, Operation
@@ -75,6 +76,54 @@ def test_a_clerk_that_the_test_hinders_is_not_blamed_for_another_clerks_hang(hin
         with pytest.raises(CodeFault) as caught:
             hanging.get("k")
     assert_breaks(Verdict.of(caught.value), CALLS_RETURN, hanging.name)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    "hinder",
+    [
+        pytest.param(lambda network: network.disconnect("c0"), id="disconnected"),
+        pytest.param(lambda network: network.partition(["c0", 0], [1, 2]), id="with a minority"),
+        pytest.param(lambda network: network.partition([0], [1], [2]), id="servers apart"),
+    ],
+)
+def test_a_clerks_limit_does_not_run_while_it_can_reach_no_majority(hinder):
+    with ReplicatedKVCluster(Run(1), 3) as cluster:
+        cluster.clerks.patience_ns = 2_000_000_000
+        clerk = cluster.clerk()
+        hinder(cluster.network)
+        get = cluster.spawn(clerk.get, "k")
+        cluster.sleep(5)
+        cluster.network.heal()
+        assert get.join() == ("", 0, "NO_KEY")
+
+
+@pytest.mark.slow
+def test_an_overdue_call_is_blamed_on_the_server_in_which_its_requests_wait():
+    with ReplicatedKVCluster(Run(1), 3) as cluster:
+        cluster.clerks.patience_ns = 3_000_000_000
+        leader, clerk = cluster.one_leader(), cluster.clerk()
+        clerk.get("k")
+        cluster.server(leader).call("slow_down", 10, 10)
+        with pytest.raises(CodeFault) as caught:
+            for _ in range(2):  # the reader may already be waiting for the first entry
+                clerk.get("k")
+    assert_breaks(Verdict.of(caught.value), CALLS_RETURN, leader, clerk.name)
+
+
+@pytest.mark.slow
+def test_the_lock_of_a_client_that_has_left_may_get_another_holder():
+    with KVCluster(Run(1)) as cluster:
+        holder, heir = cluster.clerk(), cluster.clerk()
+        holder.lock("l").acquire()
+        holder.leave()
+        heir.put("l", "", 1)
+        heir.lock("l").acquire()
+        thief = cluster.clerk()
+        thief.put("l", "", 3)
+        with breaks(ONE_HOLDER, thief.name, heir.name):
+            thief.lock("l").acquire()
+            cluster.sleep(0.1)
 
 
 @pytest.mark.slow

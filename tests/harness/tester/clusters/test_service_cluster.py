@@ -66,7 +66,7 @@ def test_a_clerks_limit_starts_anew_when_the_test_removes_an_obstacle(obstacle):
         begin(cluster, lock)
         waiting = cluster.spawn(waiter.lock("lock").acquire)
         cluster.sleep(1)
-        cluster.network.cut(waiter.name, 0)  # so that it never gets an answer
+        cluster.network.lag(waiter.name, 100)  # so that it gets no answer, although its link is open
         end(cluster, lock)
         ended = cluster.now
         with pytest.raises(CodeFault, match=r"did not return from acquire\(\) within 30 s"):

@@ -12,15 +12,15 @@ from tester.clusters.shard_cluster import Controller, ShardCluster
 from tester.clusters.storm.adversary import Storm
 from tester.clusters.storm.lab_storms import rsm_storm
 from tester.clusters.storm.shard_storm import Changes
-from tester.judge.graded_rules import CHANGE_SUCCEEDS, DISTINCT_RESULTS, RIGHT_CONFIGURATION
+from tester.judge.graded_rules import CHANGE_SUCCEEDS, RIGHT_CONFIGURATION, RIGHT_COUNT
 from tests.harness.verdicts import breaks
 
 pytestmark = pytest.mark.slow
 
 
-def test_two_increments_must_not_return_the_same_value(run, monkeypatch):
+def test_an_increment_must_return_more_than_an_earlier_one(run, monkeypatch):
     monkeypatch.setattr(RSMServer, "submit_surely", lambda *_: ("OK", 1))
-    with breaks(DISTINCT_RESULTS):
+    with breaks(RIGHT_COUNT):
         rsm_storm(partial(RSMCluster, run), run)
 
 
