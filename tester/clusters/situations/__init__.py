@@ -17,7 +17,8 @@ To add a script, write a function with `@situation`, state its aims with `Stage.
     services.py                   the moves for the counter and the store
     votes.py, logs.py, commits.py, snapshots.py, races.py      the scripts for Raft
     answers.py, installs.py       the scripts for answers that change nothing, and for snapshots out of order
-    timers.py, saves.py           the scripts for the election timer, and for slow disks
+    timers.py, resets.py          the scripts for an election timer that must expire, and for one that must not
+    saves.py                      the scripts for slow disks
     submits.py, service_races.py  the scripts for the services
 
 This folder may import the rest of `tester.clusters`, and the layers below that package.
