@@ -84,11 +84,12 @@ class LateLists:
             return
         name = self.name_of(gradebook)
         for part in parts:
-            saved_by_name = self._records.late_lists.get(part, {})
-            is_graded_with_one = any(is_worksheet_with_times(gradebook, it.content) for it in saved_by_name.values())
+            self._take_in_files(part)  # the course may have got its worksheet since the last command
+            saved_by_name = self._records.late_lists[part]
+            has_worksheet = any(is_worksheet_with_times(gradebook, it.content) for it in saved_by_name.values())
             work = (by_part[part] for by_part in self._records.work.values() if part in by_part)
             has_no_times = not self._of_course.get(part) and all(own.receipt.is_untimed for own in work)
-            if (is_graded_with_one or has_no_times) and replaces(reading, saved_by_name.get(name)):
+            if (has_worksheet or has_no_times) and replaces(reading, saved_by_name.get(name)):
                 # The next upload may use this path for another part.
                 copies = {reading.place: reading.saved_at}
                 self._keep(part, name, SavedList("", reading.content, reading.saved_at, copies=copies))
@@ -101,7 +102,8 @@ class LateLists:
         path = self._of_course.get(part)
         return self.name_of(path) if path else ""
 
-    def _read_part(self, part: str) -> list[Listing]:
+    def _take_in_files(self, part: str) -> dict[str, SavedList]:
+        """Stores the newer versions of a part's lists, and returns those that may be meant for another part."""
         saved_by_name = self._records.late_lists.setdefault(part, {})
         name_in_course = self._name_in_course(part)
         reused = {}
@@ -113,6 +115,10 @@ class LateLists:
                 reused[name] = structs.replace(last, content=reading.content, saved_at=reading.saved_at)
             elif reading:
                 self._keep(part, name, reading)
+        return reused
+
+    def _read_part(self, part: str) -> list[Listing]:
+        reused = self._take_in_files(part)
         listings = [
             Listing(
                 name,
@@ -120,10 +126,10 @@ class LateLists:
                 self._parse(part, name, saved),
                 is_new=(part, name) in self._new,
                 is_given=(part, name) in self._given,
-                is_of_course=name == name_in_course,
+                is_of_course=name == self._name_in_course(part),
                 may_be_reused=name in reused,
             )
-            for name, saved in (saved_by_name | reused).items()
+            for name, saved in (self._records.late_lists[part] | reused).items()
         ]
         for listing in listings:
             _note_times(listing)

@@ -186,6 +186,15 @@ def test_an_older_download_with_the_newer_worksheet_is_withheld(course):
     assert "Ann" in withheld(course.grade("2A", [File(IN_MOODLE, PARTIAL)], submitted=sheet))
 
 
+def test_a_newer_gradebook_replaces_a_worksheet_that_was_saved_after_the_grading(course):
+    course.write("course.toml", f"{RULES}instructor.submitted = false")
+    course.grade("2A", [File(IN_MOODLE)])
+    (course.folder / "2A").mkdir()
+    course.write("2A/late.csv", worksheet("Submitted for grading", 1))
+    newer = worksheet("Submitted for grading - 7 days late", 8)
+    assert course.upload("2A", newer).lines[1][-1] == "20"
+
+
 def test_the_numbers_of_canvas_files_show_that_a_download_is_older(course):
     course.grade("2A", [File("amesann_1_100_a.zip", version=2)])
     course.grade("2A", [File("amesann_1_99_a.zip", PARTIAL, 1)])
