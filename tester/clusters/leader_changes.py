@@ -46,6 +46,8 @@ class _Faults:
     voters_restart: bool = False
     leader_may_vote: bool = False
     leader_pauses: bool = False
+    leader_has_just_committed: bool = False
+    """Whether the leader commits a put just before. The candidate lacks that entry, so a voter has to win."""
 
 
 class LeaderChanges:
@@ -84,6 +86,7 @@ class LeaderChanges:
         for at_once in (False, True):
             self._replace_leader(_Faults())
             self._read_at_new_leader(readers, at_once=at_once)
+        self._replace_leader(_Faults(leader_has_just_committed=True))
         self._demand_a_get_at(_OLD_LEADER)
         self._demand_a_get_at(_NEW_LEADER)
 
@@ -190,6 +193,8 @@ class LeaderChanges:
         if network.is_connected(candidate):  # a shrunk run leaves out the whole round with this fault
             return 0.0
         self._make_overdue(candidate)
+        if faults.leader_has_just_committed:
+            self._put(self._writers[leader])
         for reader in self._readers:
             reader.get(_KEY)
 

@@ -8,6 +8,7 @@ the clerk, 39 replies, and 39 messages between groups, and fails if it cannot in
 from __future__ import annotations
 
 import itertools
+from functools import partial
 
 import pytest
 
@@ -128,26 +129,40 @@ def test_transfers(txn_cluster):
 def test_write_skew(txn_cluster):
     """Two commits read two keys, and each writes another one. One is cut off briefly at each step in turn.
 
-    Then the rival uses one key at a time, so that it can also finish while the groups are parted.
+    Then the rival uses one key at a time, so that it can also finish while the groups are parted. The last rival may
+    have to wait for 5 s, which does not justify STALE.
     """
     bank = Bank(two_groups(txn_cluster), SHARDS[:2])
     for cut, (its, other) in itertools.product(Cut, (bank.accounts, bank.accounts[::-1])):
         for commit in bank.cut_off_commits(only=its, cut=cut):
-            rival = bank.cluster.spawn(bank.clerk.commit, commit.expected, {other: commit.rewritten[other]})
-            bank.cluster.wait_until(lambda: rival.done, within=0.1)  # noqa: B023  # called within this round
-            commit.returns()
-            rival.join()
-
-    def write_one_and_read_the_other(commit, written: str, read: str) -> None:
-        bank.clerk.commit({written: commit.expected[written]}, {written: commit.rewritten[written]})
-        bank.clerk.get(read)
+            rival = partial(bank.clerk.commit, commit.expected, {other: commit.rewritten[other]})
+            meet(commit, bank.cluster, rival, within=0.1)
 
     for its, other in (bank.accounts, bank.accounts[::-1]):
         for commit in bank.cut_off_commits(only=its, cut=Cut.BETWEEN_GROUPS):
-            rival = bank.cluster.spawn(write_one_and_read_the_other, commit, other, its)
-            bank.cluster.wait_until(lambda rival=rival: rival.done, within=0.4)
-            commit.returns()
-            rival.join()
+            write_one_and_read_the_other(bank, commit, other, its)
+
+    commit = CutOffCommit(bank, bank.cluster.clerk(), 1, cut=Cut.ANSWER)
+    meet(commit, bank.cluster, lambda: bank.clerk.commit(commit.expected, commit.rewritten), within=5)
+    bank.check()
+
+
+def meet(commit, cluster, rival, *, within: float) -> None:
+    """Calls `rival` while `commit` is cut off. The commit goes on when `rival` returns, or after `within` seconds."""
+    task = cluster.spawn(rival)
+    cluster.wait_until(lambda: task.done, within=within)
+    commit.returns()
+    task.join()
+
+
+def write_one_and_read_the_other(bank, commit, written: str, read: str) -> None:
+    """A rival writes a key that `commit` has only read, and then reads the key that `commit` writes."""
+
+    def rival() -> None:
+        bank.clerk.commit({written: commit.expected[written]}, {written: commit.rewritten[written]})
+        bank.clerk.get(read)
+
+    meet(commit, bank.cluster, rival, within=0.4)
 
 
 @part("6A", points=6)
@@ -159,13 +174,10 @@ def test_gets_and_puts_beside_transactions(txn_cluster):
     """
     cluster = two_groups(txn_cluster)
     pair = Bank(cluster, SHARDS[:2], "b")
-    for meet in (read_each_after_the_other, put_without_a_get):
+    for rival in (read_each_after_the_other, put_without_a_get):
         for cut in (Cut.REQUEST, Cut.BETWEEN_GROUPS):
             for commit in pair.cut_off_commits(cut=cut):
-                meeting = cluster.spawn(meet, pair, commit)
-                cluster.wait_until(lambda meeting=meeting: meeting.done, within=0.2)
-                commit.returns()
-                meeting.join()
+                meet(commit, cluster, partial(rival, pair, commit), within=0.2)
     lose_the_answers_to_a_put(pair)
     bank = Bank(cluster, SHARDS)
     with bank.busy(2, audits=0, puts=2, pause=0.05):
@@ -345,14 +357,23 @@ def test_leaders_fail_in_transfers(txn_cluster):
 @part("6A", points=5)
 @about(INTERRUPTED_COMMIT)
 def test_groups_restart_in_a_commit(txn_cluster):
-    """A commit is cut off at each of its steps in turn. The groups take snapshots and restart. Then it goes on."""
+    """A commit is cut off at each of its steps in turn. The groups take snapshots and restart. Then it goes on.
+
+    In one series, the commit only reads one of its keys, and a rival tries to write that key after the restart.
+    """
     bank = Bank(txn_cluster(max_raft_state=1000), SHARDS[:2])
+    first, last = bank.accounts
     for cut in Cut:
         if cut is Cut.BETWEEN_GROUPS:
             bank.spread()
-        for commit in bank.cut_off_commits(cut=cut):
+        has_rival = cut is Cut.REQUEST
+        for commit in bank.cut_off_commits(only=last if has_rival else "", cut=cut):
             bank.restart_from_snapshots()
-            commit.returns()
+            if has_rival:
+                bank.clerk.get(key_in(SHARDS[0], "other"))  # returns when the group has a leader again
+                write_one_and_read_the_other(bank, commit, first, last)
+            else:
+                commit.returns()
 
 
 @part("6A", points=5)

@@ -18,7 +18,7 @@ To add a script, write a function with `@situation`, state its aims with `Stage.
     votes.py, logs.py, commits.py, snapshots.py, races.py      the scripts for Raft
     answers.py, installs.py       the scripts for answers that change nothing, and for snapshots out of order
     timers.py, resets.py          the scripts for an election timer that must expire, and for one that must not
-    saves.py                      the scripts for slow disks
+    saves.py, silences.py         the scripts for slow disks, and for followers that do not answer
     submits.py, service_races.py  the scripts for the services
 
 This folder may import the rest of `tester.clusters`, and the layers below that package.

@@ -23,6 +23,7 @@ from tester.clusters.situations import (
     resets,
     saves,
     service_races,
+    silences,
     snapshots,
     submits,
     timers,
@@ -42,7 +43,7 @@ from tests.harness.marks import weekly
 from tests.harness.solutions import NOT_OF_THE_LAB, plant, plant_mutant
 from tests.harness.tester.clusters.situations_in import situations_in
 
-FILES = votes, answers, timers, logs, commits, snapshots, installs, races, saves, resets
+FILES = votes, answers, timers, logs, commits, snapshots, installs, races, saves, resets, silences
 SITUATIONS = situations_in(*FILES)
 RAFT_SCRIPTS = [
     *SITUATIONS.values(),
