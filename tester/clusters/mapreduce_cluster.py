@@ -274,7 +274,7 @@ class MapReduceCluster(ClassCluster):
                     )
 
     def _wait_patiently(
-        self, condition: Callable[[], bool], since: float, workers: Collection[str], *, every: float = 0.05
+        self, condition: Callable[[], object], since: float, workers: Collection[str], *, every: float = 0.05
     ) -> bool:
         """Waits for `condition` until `PATIENCE` has passed both `since` and the last slow call of the `workers`."""
         while not condition():

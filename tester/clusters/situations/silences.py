@@ -66,14 +66,14 @@ def _keep_silent(stage: Stage) -> None:
     stage.turn(0, [1, 2])
 
 
-def _repeat_until(stage: Stage, condition: Callable[[], bool], *, within: float) -> None:
+def _repeat_until(stage: Stage, condition: Callable[[], object], *, within: float) -> None:
     end = stage.cluster.now + within
     while stage.cluster.now < end and not condition():
         stage.repeat(0, [2])
         stage.cluster.sleep(_INTERVAL)
 
 
-def _comes_true(stage: Stage, term: int, condition: Callable[[], bool]) -> bool:
+def _comes_true(stage: Stage, term: int, condition: Callable[[], object]) -> bool:
     """Waits for `condition`. The wait proves nothing unless server 0 remains the leader of `term`."""
     _repeat_until(stage, condition, within=_TIME_TO_RETURN)
     if condition():

@@ -183,8 +183,8 @@ def test_names_and_sentences_stay_text(tmp_path, key):
     ("rule", "part", "expected"),
     [
         ("one-vote", "4A", ["2A Votes"]),
-        ("steps-down", "2A", ["2A Terms"]),
-        ("steps-down", "2B", ["2B Changing leaders"]),
+        ("same-term", "2A", ["2A Terms", "2A Progress"]),
+        ("same-term", "2B", ["2B Changing leaders"]),
         ("no-misuse", "2A", ["0 Documented interfaces", "2A Message format"]),
         ("no-deadlock", "9Z", ["0 No deadlocks"]),
         ("one-vote", "3A", []),
