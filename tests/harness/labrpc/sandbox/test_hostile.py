@@ -553,14 +553,14 @@ RAFTS = {
     "applies what nobody agreed on": (
         "                self.apply_ch.put(message)",
         "                message.command = ('mine', self.me)\n                self.apply_ch.put(message)",
-        r"^server \d applied the command \('mine', \d\) at index 1, where server \d had applied \('mine', \d\)",
+        r"^server \d applied the command \('mine', \d\) at index 1, but the test never passed that command",
     ),
     "applies before anybody agreed": (
         "        self.apply_ch = apply_ch",
         "        self.apply_ch = apply_ch\n"
         "        host = self.peers[0]._host if hasattr(self, 'peers') else peers[0]._host\n"
         "        if me == 1: host.apply(ApplyMsg(command_valid=True, command=1, command_index=1))",
-        r"^server \d applied the command \d+ at index 1, where server \d had applied \d+",
+        r"^server \d applied the command \d+ at index 1, but the test never passed that command",
     ),
     "applies what is no message": (
         "        self.apply_ch = apply_ch",
