@@ -400,7 +400,8 @@ class Clerks:
             messages = story.retry_of(operation)
             if fields.get("nothing_failed"):
                 rule = JUSTIFIED_MAYBE
-                if fields["sent_again_after"]:  # a server's answer has forced the clerk to retry
+                # A server's answer may have forced the clerk to retry, and so may its silence.
+                if fields["sent_again_after"] or (messages and story.is_unanswered(operation, messages[0])):
                     hosts.insert(0, messages[0].target)
         else:
             for what, who in self._answerers(operation, story):

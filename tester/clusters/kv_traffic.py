@@ -196,9 +196,11 @@ def demand_speed(cluster: ReplicatedKVCluster) -> None:
         )
     seconds = (cluster.now - began) / (PUTS - 1)
     if seconds > SLOWEST_PUT:
+        server = cluster.clerks.story().slow_server(clerk.name, round(began * 1e9), cluster.coordinator.now)
         with cluster.examining(key="x"):
             raise FAST_PUTS.failed(
-                f"a put took {seconds * 1000:.1f} ms on average, but the limit is {SLOWEST_PUT * 1000:.1f} ms"
+                f"a put took {seconds * 1000:.1f} ms on average, but the limit is {SLOWEST_PUT * 1000:.1f} ms",
+                *filter(None, [server, clerk.name]),
             )
     clerk.demand(
         clerk.get("x") == (str(PUTS - 1), PUTS, "OK"),

@@ -154,6 +154,18 @@ class OperationStory:
                 return [exchange.request, following.request]
         return [sent for first, second in pairs[:1] for sent in (first.request, first.reply, second.request) if sent]
 
+    def is_unanswered(self, operation: Operation, request: Message) -> bool:
+        """Whether no reply to this `request` of `operation` has arrived, not even a late one."""
+        return any(exchange.request == request and exchange.reply is None for exchange in self._sent_for(operation))
+
+    def slow_server(self, clerk: str, since: int, until: int) -> str:
+        """Returns the server for whose replies `clerk` waited during most of this time, or "" if there is none."""
+        waits: Counter[str] = Counter()
+        for exchange in self._clerks.exchanges[clerk]:
+            if exchange.reply is not None and exchange.request.sent >= since:
+                waits[exchange.request.target] += exchange.reply.arrivals[0] - exchange.request.sent
+        return next((server for server, wait in waits.most_common(1) if 2 * wait > until - since), "")
+
     def what_it_did(self, clerk: str, since: int, until: int) -> str:
         """Describes the requests that `clerk` sent between `since` and `until`.
 
