@@ -356,10 +356,9 @@ def test_nothing_that_a_mutant_changes_is_in_the_tree(tree):
     texts = {name: content.decode() for name, content in tree.items()}
     known = mutants.load_all(ROOT / mutants.FOLDER)
     assert len(known) > 100
-    for mutant in known:
-        for block in (mutant.before.strip(), mutant.after.strip()):
-            if len(block) >= 40:
-                assert [name for name, text in texts.items() if block in text] == [], mutant.name
+    blocks = [(mutant.name, block.strip()) for mutant in known for block in (mutant.before, mutant.after)]
+    leaks = [name for name, block in blocks if len(block) >= 40 and any(block in text for text in texts.values())]
+    assert not leaks, " ".join(leaks)
 
 
 # ------------------------------------------------------------------ what is made
