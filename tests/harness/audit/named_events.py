@@ -31,7 +31,6 @@ PLACES_WITHOUT_EVENTS = {
     "tester/clusters/about/of_raft.py:_await_heartbeats": _ABSENT,
     "tester/clusters/about/of_raft.py:_force_a_snapshot": _ABSENT,
     "tester/clusters/txn_cluster.py:clerk": "it narrows a type",
-    "tester/clusters/txn_traffic.py:check": "no single get of a sum is wrong, since the history is serializable",
     "tester/judge/convergence.py:_no_leader": _CALLER,
     "tester/judge/data_races.py:verdict_on": "its place in the code locates it",
     "tester/judge/durability.py:_compares_logs": "it narrows a type",
@@ -39,8 +38,6 @@ PLACES_WITHOUT_EVENTS = {
     "tester/judge/job_output.py:fault_in": _CALLER,
     "tester/judge/replica_records.py:difference": _CALLER,
     "tester/judge/replica_records.py:unrestored": _CALLER,
-    "tests/labs/test_2b_log.py:test_rpc_count": "two asserts compare the results of twelve calls with each other",
-    "tests/labs/test_2c_persistence.py:churn": "it compares all commands with the whole log",
 }
 """The `file:function` of each assert or verdict that names no event, with the reason."""
 

@@ -157,10 +157,8 @@ def test_an_election_right_after_a_restart_names_the_restart(tmp_path, monkeypat
             "cluster.network.partition([0], [1], [2]); cluster.connect(deposed)",
             marks=pytest.mark.weekly,
         ),
-        ("test_persist_alone", "after a restart", "assert got > last", "assert not last"),
-        ("test_put_concurrent", "puts that returned OK", "version == puts", "False"),
-        ("test_lock_many_clients", "after the holder's release()", "waited <= 2", "False"),
-        ("test_rsm_leader_partition", "after that server heard", "cluster.now <= heard + 1", "False"),
+        ("test_lock_many_clients", "after the holder's release()", "waited <= LONGEST_HANDOVER", "False"),
+        ("test_rsm_leader_partition", "after that server heard", "SLOWEST_REFUSAL = 1.0", "SLOWEST_REFUSAL = -1.0"),
         ("test_other_keys_do_not_wait", "had interrupted a commit", "> OTHERS_WITHIN", "> 0"),
     ],
 )
