@@ -256,7 +256,8 @@ def _skipped_tests(designs: Mapping[str, Variant]) -> str:
     )
     if not items:
         return ""
-    return f"\nA few tests fail a correct solution if it is too slow, so we skip them for slow designs:\n\n{items}"
+    reason = "A few tests demand more than safety, such as speed."
+    return f"\n{reason} We skip them for designs that do not meet that requirement:\n\n{items}"
 
 
 def _page(designs: Mapping[str, Variant], tallies: Mapping[str, Mapping[str, _Tally]], measurement: Measurement) -> str:

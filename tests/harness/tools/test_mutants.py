@@ -119,7 +119,8 @@ def test_there_are_enough_mistakes_of_each_part_and_no_two_are_the_same():
     for what in ("title", "misconception"):
         twice = [text for text, times in Counter(getattr(each, what) for each in known).items() if times > 1]
         assert twice == []
-    assert len({mutant.difference(ROOT) for mutant in known}) == len(known)
+    # One mistake may break requirements of two parts, and each part must then catch it.
+    assert len({(mutant.part, mutant.difference(ROOT)) for mutant in known}) == len(known)
 
 
 @pytest.mark.slow
