@@ -63,6 +63,7 @@ def _keep_silent(stage: Stage) -> None:
         raise NotReached("the copies arrive in time")
     stage.turn(0, [1])
     _repeat_until(stage, lambda: False, within=_SILENCE)
+    stage.aim("server 2 stays in the leader's term", stage.shown_term(2) == stage.shown_term(0))
     stage.turn(0, [1, 2])
 
 

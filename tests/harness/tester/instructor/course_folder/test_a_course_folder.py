@@ -77,7 +77,7 @@ def open_document() -> bytes:
     [
         ("late.ods", b"", "is empty"),
         ("late.ods", open_document(), "OpenDocument"),
-        ("late.csv", b"name,days_late\nann,many\n", "not a number of days"),
+        ("late.csv", b"name,days_late\nann,many\nbo,few\n", "not a number of days"),
     ],
     ids=["empty", "OpenDocument", "invalid"],
 )
