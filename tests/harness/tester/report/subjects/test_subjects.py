@@ -206,5 +206,5 @@ def test_a_request_of_a_server_to_itself_says_so_and_sets_its_answer_apart(repor
     layout = Layout(report_of("coordinator-snapshot-misses-decisions").story, 5)
 
     label = next(layout.label(row) for row in layout.rows() if "decide" in row.text)
-    assert label.startswith("1.0 to itself: ")
+    assert label.startswith("1.1 to itself: ")
     assert label.endswith(", COMMITTED (answered COMMITTED)")
