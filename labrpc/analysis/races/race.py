@@ -58,5 +58,8 @@ def _summary(races: list[Race], racing: set[Function], preferred: Race | None) -
     best = min(races, key=lambda r: (not r.guard, r.first.function in called, not r.second.locks, r.first.line))
     if preferred is not None and preferred in races:
         best = preferred
+    # An early race may have been detected before any thread had used its variable with the lock.
+    guard = best.guard or next((race.guard for race in races if race.variable == best.variable and race.guard), "")
     seen = tuple(sighting for race in races for sighting in race.seen)
-    return replace(best, seen=seen, others=tuple(sorted({race.variable for race in races} - {best.variable})))
+    others = tuple(sorted({race.variable for race in races} - {best.variable}))
+    return replace(best, guard=guard, seen=seen, others=others)

@@ -6,6 +6,7 @@ import pytest
 
 from labrpc.analysis.races.race import distinct
 from labrpc.errors import UsageError
+from labrpc.wire.races import Access, Race
 from tester.base.course_parts import use_course
 from tester.clusters.run import Options
 from tester.course.grading.jobs_and_outcomes import Job
@@ -58,6 +59,14 @@ def test_a_failures_second_run_finds_the_race_unasked(racy):
         second = second_run(made)
     assert [race.guard for race in distinct(second.races)] == ["Raft.mu"]
     assert second.recorder is not None
+
+
+def test_a_race_from_before_the_first_locked_access_names_the_lock_too():
+    unlocked = Access("raft.py", 1, "Raft.request_vote", True, ())
+    locked = Access("raft.py", 9, "Raft.start", False, ("Raft.mu",))
+    early, later = Race("Raft.term", unlocked, unlocked), Race("Raft.term", unlocked, locked, "Raft.mu")
+    [race] = distinct([early, later], preferred=early)
+    assert (race.second, race.guard) == (unlocked, "Raft.mu")
 
 
 @pytest.mark.slow
