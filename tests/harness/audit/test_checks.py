@@ -67,6 +67,8 @@ MUTANTS = {
     Check.WRITE_DURING_A_RELEASE: "lock-freed-until-ok",
     Check.ANSWER_AFTER_A_MOVE: "delete-thaws-the-shard",
 }
+OTHER_RUNS = {"refused-append-is-no-sign-of-life": ("test_figure8_unreliable", 2)}
+"""With seed 1, a script catches this mutant, and words its own verdict."""
 CHANGES = {
     Check.OWN_COMMIT_INDEX: ("args.leader_commit", "min(args.leader_commit, 1)"),
 }
@@ -75,7 +77,7 @@ CHANGES = {
 @pytest.mark.slow
 @pytest.mark.parametrize("phrase", verdict_checks.PHRASES, ids=lambda phrase: phrase.check.name)
 def test_a_check_recognises_and_accepts_a_real_verdict(phrase, tmp_path):
-    test, seed = CATCHES[MUTANTS[phrase.check]]
+    test, seed = (CATCHES | OTHER_RUNS)[MUTANTS[phrase.check]]
 
     with failed_run(graded_test(test), seed, plant_mutant(MUTANTS[phrase.check], tmp_path / "mutant")) as run:
         phrase.examine(Sentence(run.verdict.text, run.verdict.events, list(run.journal)), audit := Audit())

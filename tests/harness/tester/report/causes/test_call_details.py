@@ -77,7 +77,7 @@ def test_a_server_is_down_between_a_crash_and_a_restart_in_the_same_instant(tmp_
 
 
 def test_a_restart_and_an_election_number_their_own_rows(tmp_path):
-    report = of_mutant("leads-again-after-a-restart", tmp_path)
+    report = report_of(plant_mutant("leads-again-after-a-restart", tmp_path / "code"), "test_persist_more")
 
     assert [row_of(report, number).text for number in (1, 4)] == ["restarts", "candidate, term 1"]
 
