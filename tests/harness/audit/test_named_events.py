@@ -152,7 +152,7 @@ def test_an_election_right_after_a_restart_names_the_restart(tmp_path, monkeypat
         ),
         pytest.param(
             "test_rejoin",
-            "is still the leader",
+            "still accepts commands",
             "cluster.connect(deposed)",
             "cluster.network.partition([0], [1], [2]); cluster.connect(deposed)",
             marks=pytest.mark.weekly,
