@@ -26,6 +26,7 @@ from tests.harness.tester.instructor.semesters.plain_course import (
     Entries,
     Files,
     HandIn,
+    Saved,
     Section,
     Setup,
     System,
@@ -57,6 +58,7 @@ class Desk:
     """Counts what the checks have seen, so that a test can tell whether they have looked."""
     of_all_sections: list[Desk] = field(default_factory=list)
     """The desks with the same clone."""
+    clone_by_name: dict[str, Clone] = field(default_factory=dict)
 
     @property
     def setup(self) -> Setup:
@@ -205,14 +207,20 @@ class Desk:
 
     def _files(self) -> Files:
         saved = self.clone.saved
-        list_paths = {part: self.formats.late_path(part) for part in PARTS}
         download_paths = {part: self.formats.path(part, "submissions") for part in PARTS}
         return Files(
             course=saved[self.formats.course_path],
             exceptions=saved.get(EXCEPTIONS),
-            late_lists={part: saved[path] for part, path in list_paths.items() if path in saved},
+            late_lists={part: late_list for part in PARTS if (late_list := self._late_list(part))},
             downloads={part: saved[path] for part, path in download_paths.items() if path in saved},
         )
+
+    def _late_list(self, part: str) -> Saved[Entries] | None:
+        """Returns the clone's list. A clone without a default list uses the file from which the last one was read."""
+        path, known = self.formats.late_path(part), self.results.parts[part].late_list
+        if path in self.clone.saved or known is None or self.setup.names_its_lists:
+            return self.clone.saved.get(path)
+        return self.clone_by_name[known.clone].saved.get(path)
 
     # -------------------------------------------------------------- what the commands have written
 

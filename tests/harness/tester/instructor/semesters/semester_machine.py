@@ -131,6 +131,7 @@ class Semester(RuleBasedStateMachine):
                 self.desks.append(desk)
         for desk in self.desks:
             desk.of_all_sections = [other for other in self.desks if other.clone is desk.clone]
+            desk.clone_by_name = {other.clone.folder.name: other.clone for other in self.desks}
             desk.results.of_all_sections = [other.results for other in desk.of_all_sections]
 
     def teardown(self) -> None:
