@@ -23,6 +23,7 @@ from tests.harness.audit.subject_checks import MOVE_ROW
 _NOTES = {
     r"(applies|Raft delivers) .*": journal.Applied,
     r"(installs|loads|applies|gives) .*snapshot.*": journal.Applied,
+    r"\[apply_ch\] an ApplyMsg with neither .*": journal.Applied,
     r"(saves|last save) .*": journal.Saving,
     r"save \d+ is durable": journal.Saved,
     r"\w+\(.* begins": journal.Controlled,

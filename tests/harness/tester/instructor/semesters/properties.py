@@ -69,7 +69,9 @@ def check_refusal(answer: Answer, results: PlainResults, truth: Truth, files: Fi
 
 def check_doubts(answer: Answer, results: PlainResults, truth: Truth, part: str) -> None:
     """Checks that each doubt has a cause, and that the exit code says whether `part` has one."""
-    assert answer.exit_code == (1 if answer.withheld_in(part) else 0), f"the exit code is wrong:\n{answer.stderr}"
+    # After several upload files, Moodle's export may not show which one it got. The grade is written, with a question.
+    needs_a_look = answer.withheld_in(part) or "cannot tell which of the earlier files" in answer.stderr
+    assert answer.exit_code == (1 if needs_a_look else 0), f"the exit code is wrong:\n{answer.stderr}"
     for line in answer.withheld:
         if is_in_order(results, truth, line.part):
             raise NeedlessDoubt(f"the files of {line.part} are in order, but {line.names} must wait: {line.reason}")
