@@ -115,7 +115,8 @@ def _move_row(rows: Sequence[_Row], subject: Subject) -> StoryEvent:
     steps = [step if step.is_answered else answer_by_purpose.get(step.purpose, step) for step in steps]
     outcomes = [*dict.fromkeys(map(_outcome, steps)), *_missing_steps(steps[-1], all_steps)]
     first_event = rows[0].event
-    route = _route([step for step in all_steps if step.sender == first_event.host])
+    # A controller may send one shard to two groups, so the row's own steps come first.
+    route = _route([step for step in (*steps, *all_steps) if step.sender == first_event.host])
     text = f"shard {shard} {route}, config {number}: {', '.join(outcomes)}"
     call = max(row.event.call for row in rows)
     return StoryEvent(Kind.ACTION, first_event.at, first_event.order, first_event.host, text, call=call)

@@ -16,7 +16,9 @@ from tester.report.drawings.diagram_layout import Layout
 from tester.report.story.events import Kind, Story
 from tester.report.story.selection import story_of
 from tester.report.subjects.configuration import configurations_in
+from tests.harness.audit.checks import Check
 from tests.harness.audit.failures import CATCHES, failure_of
+from tests.harness.audit.whole_report import audit_mutant
 from tests.harness.solutions import plant_mutant
 from tests.harness.tester.report.story.made_up_runs import MadeUpRun
 
@@ -208,3 +210,11 @@ def test_a_request_of_a_server_to_itself_says_so_and_sets_its_answer_apart(repor
     label = next(layout.label(row) for row in layout.rows() if "decide" in row.text)
     assert label.startswith("1.1 to itself: ")
     assert label.endswith(", COMMITTED (answered COMMITTED)")
+
+
+@pytest.mark.slow
+def test_the_row_of_a_move_names_the_group_that_has_received_its_request():
+    audit = audit_mutant("shard-installed-at-every-joining-group")
+
+    assert audit.looks[Check.MOVE_ROW]
+    assert audit.problems == []
