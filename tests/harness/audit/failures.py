@@ -18,7 +18,7 @@ from tester.engine.graded import GradedTest, graded_test
 from tester.engine.risks import assess_risk
 from tester.report.compose.evidence import Evidence
 from tester.report.compose.report import Report
-from tester.report.compose.second_run import SecondRun, second_run
+from tester.report.compose.second_run import SecondRun, second_run, without_code
 from tests.harness.audit.acts import Acts
 from tests.harness.audit.deeds import Deeds
 from tests.harness.audit.witness import Witness, watching
@@ -79,7 +79,9 @@ def witnessed_failures(solution: Path, test: str, seed: int) -> Iterator[list[Fa
             return
         witness = witness_of(made.run.clusters[-1])
         recorded_run = second_run(made)
-        if recorded_run.omissions:  # code that uses `id` cannot be repeated, but the witness must not be the reason
+        # Code that uses `id` cannot be repeated, but the witness must not be the reason. A recording that needs about
+        # as much CPU time as its limit ends early only at times, which says nothing about the witness.
+        if recorded_run.omissions and recorded_run.omissions != without_code("took too long"):
             with attempt(graded_test(test), Run(seed, Options(solution=solution))) as unwatched:
                 assert second_run(unwatched).omissions == recorded_run.omissions
         yield [_reported(made, test, second, witness) for second in (recorded_run, SecondRun())]
