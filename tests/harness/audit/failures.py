@@ -9,6 +9,7 @@ from dataclasses import dataclass, field
 from functools import cached_property
 from pathlib import Path
 from typing import Any
+from unittest import mock
 
 from benchmarks.mutant_reports import catches
 from tester.clusters.run import Options, Run
@@ -18,7 +19,7 @@ from tester.engine.graded import GradedTest, graded_test
 from tester.engine.risks import assess_risk
 from tester.report.compose.evidence import Evidence
 from tester.report.compose.report import Report
-from tester.report.compose.second_run import SecondRun, second_run, without_code
+from tester.report.compose.second_run import SecondRun, second_run
 from tests.harness.audit.acts import Acts
 from tests.harness.audit.deeds import Deeds
 from tests.harness.audit.witness import Witness, watching
@@ -26,6 +27,9 @@ from tests.harness.conftest import ROOT
 
 CATCHES = catches(ROOT)
 """Mutant -> the test and the seed that catch it."""
+
+_RECORDING_CPU_S = 60.0
+"""Replaces the students' limit, which some recordings exceed only at times, so that the audit always sees them."""
 
 
 @dataclass(frozen=True)
@@ -70,6 +74,7 @@ def failure_of(solution: Path, test: str, seed: int) -> Iterator[Failure | None]
 def witnessed_failures(solution: Path, test: str, seed: int) -> Iterator[list[Failure]]:
     """Runs `test` as pytest does. Yields its failure with a recording and without one, or [] if it passes."""
     with contextlib.ExitStack() as stack:
+        stack.enter_context(mock.patch("tester.report.compose.second_run._LONGEST_CPU_S", _RECORDING_CPU_S))
         with watching() as witness_of:
             made = stack.enter_context(attempt(graded_test(test), Run(seed, Options(solution=solution))))
             assess_risk(made)
@@ -79,9 +84,7 @@ def witnessed_failures(solution: Path, test: str, seed: int) -> Iterator[list[Fa
             return
         witness = witness_of(made.run.clusters[-1])
         recorded_run = second_run(made)
-        # Code that uses `id` cannot be repeated, but the witness must not be the reason. A recording that needs about
-        # as much CPU time as its limit ends early only at times, which says nothing about the witness.
-        if recorded_run.omissions and recorded_run.omissions != without_code("took too long"):
+        if recorded_run.omissions:  # code that uses `id` cannot be repeated, but the witness must not be the reason
             with attempt(graded_test(test), Run(seed, Options(solution=solution))) as unwatched:
                 assert second_run(unwatched).omissions == recorded_run.omissions
         yield [_reported(made, test, second, witness) for second in (recorded_run, SecondRun())]
