@@ -11,14 +11,17 @@ from labrpc.base.verdict import Rule
 LOST_VALUE = "lost-value"
 """The kind of diagnosis for a value that a message does not carry; see `labrpc.wire.lost_values`."""
 
+RPC_UNDER_LOCK = "rpc-under-lock"
+"""The kind of diagnosis for a call to another host by a thread that holds a lock."""
+
 WARNINGS = frozenset(
     {
         LOST_VALUE,
+        RPC_UNDER_LOCK,
         "blocked-loop",
         "breach",
         "foreign-release",
         "never-awaited",
-        "rpc-under-lock",
         "spinning-task",
         "wait-under-lock",
     }

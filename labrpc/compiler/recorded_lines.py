@@ -3,7 +3,9 @@
     self.term = 3            -->   __ran__("raft/raft.py:88@8"); __owner__(self).term = 3; __wrote__(None, 1)
     self.log.append(entry)   -->   __ran__("raft/raft.py:89@8"); __wrote__(__owner__(self.log).append(entry), 1)
     return Reply(term)       -->   __ran__("raft/raft.py:90@8"); return __made__(Reply(term))
-    yield entry              -->   __ran__("raft/raft.py:91@8"); yield from __yields__(entry)
+    channel.put(message)     -->   __ran__("raft/raft.py:91@8"); channel.put(__queues__(message))
+    yield entry              -->   __ran__("raft/raft.py:92@8"); yield from __yields__(entry)
+    case Reply():            -->   case _ if __ran__("raft/raft.py:93@17"): pass; case Reply():
     print(self.last())       -->   with __unlisted__(): print(self.last())
 
 `__owner__` records an object that is about to change, and `__wrote__(value, n)` examines the last n such objects. These
@@ -42,14 +44,19 @@ def record_lines(tree: ast.Module, file: str) -> ast.Module:
     return ast.fix_missing_locations(tree)
 
 
-def key_of(file: str, statement: ast.stmt) -> str:
-    """Returns the name of `statement` in a trail. It has the column, since a line may have several statements."""
+def key_of(file: str, statement: ast.stmt | ast.pattern) -> str:
+    """Returns the name of a statement or a `case` in a trail. It has the column, since a line may have several."""
     return f"{file}:{statement.lineno}@{statement.col_offset}"
 
 
 def site_of(key: str) -> str:
     """Returns the `file:line` of the statement that `key` names."""
     return key.rpartition("@")[0]
+
+
+def untaken_case(guard: ast.expr) -> ast.match_case:
+    """Returns a clause that only evaluates `guard` when the cases above it have failed. The guard must be false."""
+    return ast.match_case(ast.MatchAs(), guard, [ast.Pass()])
 
 
 class _Lines(ast.NodeTransformer):
@@ -91,13 +98,15 @@ class _Lines(ast.NodeTransformer):
         function.body[first:] = [ast.Try([enter, *body], [], [], [leave])]
 
     def _statement(self, node: ast.stmt) -> list[ast.stmt]:
-        if isinstance(node, ast.Global | ast.Nonlocal | ast.Try):
+        if isinstance(node, ast.Global | ast.Nonlocal | ast.Try | ast.TryStar):
             return [node]
         if isinstance(node, ast.Expr) and isinstance(node.value, ast.Constant):  # a docstring has to stay first
             return [node]
         if isinstance(node, ast.Expr) and isinstance(node.value, ast.Call) and _name(node.value) in _HOOKS:
             return [node]
-        ran = ast.copy_location(ast.Expr(call_node("__ran__", node, ast.Constant(key_of(self._file, node)))), node)
+        ran = ast.copy_location(ast.Expr(self._ran(node)), node)
+        if isinstance(node, ast.Match):
+            node.cases = [*(untaken_case(self._ran(case.pattern)), case) for case in node.cases]
         if isinstance(node, ast.While) and not isinstance(node.test, ast.Constant):  # record the test in each iteration
             node.test = ast.copy_location(ast.BoolOp(ast.Or(), [ran.value, node.test]), node.test)
             return [node]
@@ -106,6 +115,9 @@ class _Lines(ast.NodeTransformer):
             return [ran, node]
         wrote = call_node("__wrote__", node, ast.Constant(None), ast.Constant(owners))
         return [ran, node, ast.copy_location(ast.Expr(wrote), node)]
+
+    def _ran(self, node: ast.stmt | ast.pattern) -> ast.Call:
+        return call_node("__ran__", node, ast.Constant(key_of(self._file, node)))
 
 
 _HOOKS = frozenset({"__step__", "__at_variable__", "__assigned__"})
@@ -155,7 +167,10 @@ def _recorded_call(call: ast.Call) -> ast.expr:
     name = _name(call)
     if name in CHANGING_METHODS and isinstance(call.func, ast.Attribute):
         return call_node("__wrote__", call, call, ast.Constant(_wrap_owners(call.func)))
-    if name in _CHANGING_FUNCTIONS and call.args and not isinstance(call.args[0], ast.Starred):
+    has_a_first_argument = bool(call.args) and not isinstance(call.args[0], ast.Starred)
+    if name in ("put", "put_nowait") and has_a_first_argument:
+        call.args[0] = call_node("__queues__", call.args[0], call.args[0])
+    if name in _CHANGING_FUNCTIONS and has_a_first_argument:
         call.args[0] = call_node("__owner__", call, call.args[0])
         return call_node("__wrote__", call, call, ast.Constant(1))
     return call_node("__made__", call, call) if name.lstrip("_")[:1].isupper() or name in _COPYING else call

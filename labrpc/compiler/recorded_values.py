@@ -5,6 +5,7 @@
                                       and __saw__(True or False, site, DECISION) at the start of each branch
     count = len(items)          -->   __saw__(count, site, "count") after the statement
     return reply                -->   return __saw__(reply, site, RESULT)
+    match reply:                -->   match __saw__(reply, site, "reply"):  and each `case` is recorded like an `if`
 
 As a fourth argument, `__saw__` gets the number of an operand or of a function's argument, counted from 1, and 0 for any
 other value. If an operand or an argument is an object, only its class is recorded, which is cheap. `__saw__` returns
@@ -19,8 +20,9 @@ from __future__ import annotations
 import ast
 from collections.abc import Iterable, Iterator
 
+from labrpc.compiler.case_clauses import Case, Subject, with_cases_as_conditions
 from labrpc.compiler.instrument import call_node, makes_output
-from labrpc.compiler.recorded_lines import ENTER, key_of
+from labrpc.compiler.recorded_lines import ENTER, key_of, untaken_case
 
 DECISION, RESULT = "<decision>", "<result>"
 """Labels for `__saw__`: a branch or loop iteration begins; a value is returned."""
@@ -28,12 +30,14 @@ DECISION, RESULT = "<decision>", "<result>"
 _Function = ast.FunctionDef | ast.AsyncFunctionDef
 _Place = tuple[int, int, int | None, int | None]
 _CONDITIONS = ast.Compare, ast.BoolOp, ast.IfExp
-_OPERATORS = (*_CONDITIONS, ast.UnaryOp, ast.BinOp, ast.Tuple)
+_OPERATORS = (*_CONDITIONS, ast.UnaryOp, ast.BinOp, ast.Tuple, ast.List, ast.Set)
+_RUN_LATER = ast.Lambda, ast.ListComp, ast.SetComp, ast.DictComp, ast.GeneratorExp
+"""Expressions whose parts are evaluated later, or many times."""
 
 
 def record_values(tree: ast.Module, original: ast.Module, file: str) -> ast.Module:
     """Adds `__saw__` calls to `tree`, in place. `original` is the uninstrumented tree, and `file` its short path."""
-    _Values(original, file).visit(tree)
+    _Values(with_cases_as_conditions(original), file).visit(tree)
     return ast.fix_missing_locations(tree)
 
 
@@ -49,9 +53,21 @@ def label_of(expression: ast.expr, neighbours: Iterable[ast.expr] = ()) -> str:
 
 
 def condition_of(statement: ast.stmt) -> ast.expr | None:
-    """Returns the test of `statement`, or the comparison or logical expression that it assigns or returns."""
-    value = getattr(statement, "value", None)
-    return getattr(statement, "test", value if isinstance(value, _CONDITIONS) else None)
+    """Returns the test or the guard of `statement`, or else the only condition within the value that it computes."""
+    if isinstance(statement, Case):
+        return statement.guard
+    if isinstance(statement, ast.If | ast.While | ast.Assert):
+        return statement.test
+    conditions = list(_conditions_in(getattr(statement, "value", None)))
+    return conditions[0] if len(conditions) == 1 else None
+
+
+def _conditions_in(node: ast.AST | None) -> Iterator[ast.expr]:
+    if isinstance(node, _CONDITIONS):
+        yield node
+    elif node is not None and not isinstance(node, _RUN_LATER):
+        for child in ast.iter_child_nodes(node):
+            yield from _conditions_in(child)
 
 
 def operands_of(statement: ast.stmt) -> list[ast.expr]:
@@ -73,8 +89,12 @@ class _Values(ast.NodeTransformer):
         self._labels: dict[_Place, tuple[ast.stmt, str, int]] = {}
         """(statement, label, number of the operand) for each expression to record, by source position."""
         self._statements: dict[tuple[_Place, type], ast.stmt] = {}
+        self._cases: dict[_Place, Case] = {}
+        """The cases by the positions of their patterns."""
         for statement in _statements_in_functions(original, is_inside=False):
-            self._statements[_place(statement), type(statement)] = statement
+            self._statements[_place(statement), _kind_of(statement)] = statement
+            if isinstance(statement, Case):
+                self._cases[_place(statement.pattern)] = statement
             for node, label, operand in _recorded(statement):
                 self._labels[_place(node)] = statement, label, operand
 
@@ -87,9 +107,11 @@ class _Values(ast.NodeTransformer):
         if makes_output(node):
             return node
         self.generic_visit(node)
+        if isinstance(node, ast.Match):
+            node.cases = [*self._with_decisions(clause) for clause in node.cases]
         if not isinstance(node, ast.stmt) or not self._is_known(node):
             return node
-        original = self._statements.pop((_place(node), type(node)))
+        original = self._statements.pop((_place(node), _kind_of(node)))
         match node:
             case ast.FunctionDef() | ast.AsyncFunctionDef():
                 self._mark_arguments(node)
@@ -104,7 +126,16 @@ class _Values(ast.NodeTransformer):
         return node
 
     def _is_known(self, node: ast.stmt) -> bool:
-        return hasattr(node, "lineno") and (_place(node), type(node)) in self._statements
+        return hasattr(node, "lineno") and (_place(node), _kind_of(node)) in self._statements
+
+    def _with_decisions(self, clause: ast.match_case) -> list[ast.match_case]:
+        """Marks the start of the clause's body, and adds a clause that marks its failure."""
+        case = self._cases.get(_place(clause.pattern))
+        if case is None:  # `record_lines` has added the clause
+            return [clause]
+        clause.body.insert(0, self._mark(case, ast.Constant(True), DECISION))
+        clause.guard = clause.guard or ast.Constant(True)  # or else Python would refuse any clause after `case _:`
+        return [clause, untaken_case(self._saw(case, ast.Constant(False), case, DECISION, 0))]
 
     def _mark_arguments(self, function: _Function) -> None:
         """Inserts a `__saw__` call for each argument of `function`, right after its `ENTER` mark.
@@ -121,8 +152,8 @@ class _Values(ast.NodeTransformer):
                 )
 
     def _variables(self, statement: ast.stmt, target: ast.expr) -> Iterator[ast.stmt]:
-        for node in target.elts if isinstance(target, ast.Tuple) else [target]:
-            if isinstance(node, ast.Name) and node.id != "_":
+        for node in ast.walk(target):
+            if isinstance(node, ast.Name) and isinstance(node.ctx, ast.Store) and node.id != "_":
                 yield self._mark(statement, ast.Name(node.id, ast.Load()), node.id)
 
     def _mark(self, statement: ast.stmt, value: ast.expr, label: str, operand: int = 0) -> ast.stmt:
@@ -133,7 +164,12 @@ class _Values(ast.NodeTransformer):
         return call_node("__saw__", at, value, site, ast.Constant(label), ast.Constant(operand))
 
 
-def _place(node: ast.expr | ast.stmt) -> _Place:
+def _kind_of(statement: ast.stmt) -> type:
+    """Tells a statement from the hooks that share its position. `instrument` turns `votes |= more` into an `Assign`."""
+    return ast.Assign if isinstance(statement, ast.AugAssign) else type(statement)
+
+
+def _place(node: ast.expr | ast.stmt | ast.pattern) -> _Place:
     line, column = vars(node).get("start_in_source", (node.lineno, node.col_offset))  # another pass may have moved it
     return line, column, node.end_lineno, node.end_col_offset
 
@@ -161,6 +197,10 @@ def _recorded(statement: ast.stmt) -> Iterator[tuple[ast.expr, str, int]]:
             yield result, RESULT, 0
         case ast.Assign([ast.Attribute() | ast.Subscript() as target], result) if not isinstance(result, ast.Constant):
             yield result, label_of(target, operands), 0
+        case Subject(value=value):
+            for part in value.elts if isinstance(value, ast.Tuple) else [value]:
+                if not isinstance(part, ast.Constant | ast.Starred):
+                    yield part, label_of(part), 0
 
 
 def _operands(node: ast.expr) -> Iterator[ast.expr]:
@@ -170,5 +210,5 @@ def _operands(node: ast.expr) -> Iterator[ast.expr]:
         for child in ast.iter_child_nodes(node):
             if isinstance(child, ast.expr):
                 yield from _operands(child)
-    elif isinstance(node, ast.Name | ast.Attribute | ast.Subscript | ast.Call | ast.NamedExpr):
+    elif isinstance(node, ast.Name | ast.Attribute | ast.Subscript | ast.Call | ast.NamedExpr | ast.Await):
         yield node

@@ -27,6 +27,10 @@ def checksum_of(record: Any) -> int:
     return zlib.crc32(encode(record))
 
 
+_OF_VALUES = "__owner__", "__made__", "__queues__", "__saw__", "__discards__"
+"""The hooks that return their first argument."""
+
+
 class _Line(NamedTuple):
     frame: FrameType
     number: int
@@ -48,7 +52,7 @@ class CommandWatch:
     def builtins(self) -> dict[str, Callable[..., Any]]:
         """Returns the hooks that the instrumented code calls."""
         return {
-            **dict.fromkeys(("__owner__", "__made__", "__saw__"), lambda value, *_: value),
+            **dict.fromkeys(_OF_VALUES, lambda value, *_: value),
             "__unlisted__": contextlib.nullcontext,
             "__yields__": _yields,
             "__ran__": self._begins_statement,

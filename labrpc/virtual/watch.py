@@ -33,7 +33,7 @@ from labrpc.machine.kernel import Kernel
 from labrpc.wire import frames
 
 _MISSING: Any = object()
-_PLAIN = frozenset({int, str, type(None), MemberDescriptorType, GetSetDescriptorType})
+_PLAIN = frozenset({int, str, type(None), sentinel, MemberDescriptorType, GetSetDescriptorType})
 """The types of class attributes that are safe to read, because reading them runs no Python code. A property is not."""
 _CONSTRUCTORS = frozenset({"__init__", "__new__", "__post_init__", "__setstate__"})
 _PERSISTENT = frozenset({"current_term", "voted_for"})
@@ -225,6 +225,7 @@ class VariableWatch:
             how = (
                 f"changed from {old!r} to {new!r} within term {undone.term}" if undone else f"fell from {old} to {new}"
             )
+            new = None if type(new) is sentinel else new  # a frame cannot carry it, and it means "no vote" too
             report = frames.Diagnosis(
                 change.at, "breach", f"{name} {how}", change.site, "", variable=variable, old=old, new=new
             )
@@ -337,7 +338,7 @@ def _is_number(value: Any) -> bool:
 
 def _is_vote(value: Any) -> bool:
     """Whether `value` is valid for `voted_for`: a server's number or name, or a value such as None for "no vote"."""
-    return value is None or _is_number(value) or _is_candidate(value)
+    return value is None or type(value) is sentinel or _is_number(value) or _is_candidate(value)
 
 
 def _is_candidate(value: Any) -> bool:

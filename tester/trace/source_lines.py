@@ -9,6 +9,8 @@ import warnings
 from collections.abc import Iterable, Iterator, Mapping
 from typing import NamedTuple
 
+from labrpc.compiler.case_clauses import Case, with_cases_as_conditions
+
 
 class Statement(NamedTuple):
     """A statement, without the blocks inside it.
@@ -46,11 +48,19 @@ class SourceLines:
         node = self._node(site)[0]
         return range(_line_of(site), _line_of(site) + 1) if node is None else own_lines(node)
 
+    def code_at(self, site: str) -> str:
+        """Returns the source of the statement at `site`, without the comment after it."""
+        node = self._node(site)[0]
+        return "" if node is None else self.text_of(site.rpartition(":")[0], node)
+
     def _node(self, site: str) -> tuple[ast.stmt | None, str]:
         return statements_by_line(self._sources.get(site.rpartition(":")[0], "")).get(_line_of(site), (None, ""))
 
     def text_of(self, file: str, node: ast.stmt) -> str:
         """Returns the source of one statement in one line, without other statements that share its lines."""
+        if isinstance(node, Case):  # the tree does not say where the keyword is
+            parts = (self._text_of_part(file, part) for part in (node.pattern, node.guard) if part)
+            return f"case {' if '.join(parts)}:"
         own = own_lines(node)
         lines = [line.encode() for line in _lines_of(self._sources[file])[own.start - 1 : own.stop - 1]]
         body: list[ast.stmt] = getattr(node, "body", [])
@@ -60,6 +70,9 @@ class SourceLines:
             lines[-1] = lines[-1][: node.end_col_offset]
         lines[0] = lines[0][node.col_offset :]
         return _joined(line.decode(errors="replace") for line in lines)
+
+    def _text_of_part(self, file: str, part: ast.AST) -> str:
+        return _joined(_lines_of(ast.get_source_segment(self._sources[file].removeprefix("\ufeff"), part) or ""))
 
     def _read(self, site: str) -> Statement:
         file, (node, function) = site.rpartition(":")[0], self._node(site)
@@ -94,10 +107,13 @@ def statements_by_line(source: str) -> dict[int, tuple[ast.stmt, str]]:
 
 @functools.lru_cache(maxsize=32)
 def parsed(source: str) -> ast.AST:
-    """Returns the syntax tree of `source`, or an empty tree if it has errors. The tree is cached: do not change it."""
+    """Returns the syntax tree of `source`, in which each `case` is a statement, or an empty tree if it has errors.
+
+    The tree is cached, so do not change it.
+    """
     try:
         with warnings.catch_warnings(action="ignore"):
-            return ast.parse(source.removeprefix("\ufeff"))
+            return with_cases_as_conditions(ast.parse(source.removeprefix("\ufeff")))
     except SyntaxError, ValueError, RecursionError:
         return ast.Module([], [])
 

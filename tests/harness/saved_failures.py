@@ -72,7 +72,16 @@ _SAVED_ATTRIBUTES: dict[type, tuple[str, ...]] = {
     Coordinator: ("clock", "journal", "output", "warnings", "waived", "waived_texts", "breaches", "diagnosed"),
     VirtualClock: ("now",),
     Recorder: ("recording", "trails", "loaded", "protobuf_fields", "raised", "observations"),
-    Observations: ("samplers", "restarted_copies", "rafts", "machines", "dumps", "copier", "final_waits"),
+    Observations: (
+        "samplers",
+        "restarted_copies",
+        "rafts",
+        "machines",
+        "dumps",
+        "copier",
+        "final_waits",
+        "idle_statements",
+    ),
     RaftSampler: ("host", "samples", "anchors", "has_given_up", "role_by_constant"),
     SavedStates: ("restarts", "probes"),
 }

@@ -8,6 +8,7 @@ fields.py          finds out which field a write has changed
 plain_values.py    reads and formats values without running the code under test
 compared_hosts.py  records the states that reports compare, with saved_states.py, machine_states.py and thread_waits.py
 raft_samples.py    samples each Raft's fields, from which reports read its role, term and log
+discarded_values.py  decides whether a statement has had no effect
 grpc_origins.py    follows messages through gRPC, as socket_origins.py follows bytes through TCP
 state_copies.py    copies the fields for those comparisons
 child_recorder.py  records in a child process, which runs child.py and returns its recording through transfer.py

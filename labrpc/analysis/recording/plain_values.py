@@ -14,7 +14,7 @@ from labrpc.wire.protobuf_values import fields_of, is_protobuf_list, is_protobuf
 PLAIN, SEQUENCE, MAPPING, SET, OBJECT, TOOL = range(6)
 """Kinds of values. A tool is anything that is not data, such as a lock, a thread, a queue or a function."""
 
-_SCALARS = (bool, int, float, str, bytes, bytearray, type(None))
+_SCALARS = (bool, int, float, str, bytes, bytearray, type(None), sentinel)
 _MOST_ITEMS = 8
 _MOST_FIELDS = 10
 _LONGEST_STRING = 60
@@ -64,7 +64,7 @@ class PlainValues:
         if kind == SEQUENCE:
             return list(base.__iter__(value))
         if kind == MAPPING:
-            return dict(dict.items(value)) if type(value) is not dict else value.copy()
+            return dict(base.items(value)) if type(value) is not dict else value.copy()
         if kind == SET:
             return dict.fromkeys(base.__iter__(value))
         if base is None:
@@ -102,7 +102,7 @@ class PlainValues:
         return self._brief_container(value, kind, base, is_inner=is_inner)
 
     def _brief_container(self, value: Any, kind: int, base: Any, *, is_inner: bool) -> str:
-        count, items = base.__len__(value), dict.values(value) if kind == MAPPING else base.__iter__(value)
+        count, items = base.__len__(value), base.values(value) if kind == MAPPING else base.__iter__(value)
         if count <= _MOST_ITEMS and all(self.kind(item) == PLAIN for item in items):
             return self.text(value)
         if base is tuple and count == 2 and not is_inner:  # a function's two results, such as a reply and a flag
@@ -126,7 +126,7 @@ class PlainValues:
             return f"{name}({', '.join(_within(parts, len(data), room))})"
         count = base.__len__(value)
         if kind == MAPPING:
-            parts = (f"{self.text(key, room // 2)}: {self.text(item, room // 2)}" for key, item in dict.items(value))
+            parts = (f"{self.text(key, room // 2)}: {self.text(item, room // 2)}" for key, item in base.items(value))
             return f"{{{', '.join(_within(parts, count, room))}}}"
         if kind == SET:
             members = sorted(self.text(item, room // 2) for item in islice(base.__iter__(value), 100))
@@ -143,7 +143,7 @@ _KINDS: dict[type, int] = {
     **dict.fromkeys(_SCALARS, PLAIN),
     **dict.fromkeys((list, tuple, deque), SEQUENCE),
     **dict.fromkeys((set, frozenset), SET),
-    dict: MAPPING,
+    **dict.fromkeys((dict, frozendict), MAPPING),
 }
 
 
@@ -161,6 +161,8 @@ def _within(parts: Iterable[str], count: int, room: int) -> list[str]:
 def _scalar(value: Any, base: Any) -> str:
     if base is enum.Enum:
         return str(value._name_)
+    if base is sentinel:
+        return str(value.__name__)
     if base is float:
         return float.__repr__(float.__round__(value, 6))
     if base is int and int.bit_length(value) > 256:

@@ -49,7 +49,7 @@ class Sample:
 
     Attributes:
         order: the number of the journal's latest event at that time.
-        fields: an enum member is given by its name, and an object by its class, as in "<Leader>".
+        fields: an enum member or a sentinel is given by its name, and an object by its class, as in "<Leader>".
         is_calm: whether the fields have been like this while no thread was interrupted. Otherwise a thread may be
             between two assignments that belong together.
     """
@@ -190,9 +190,9 @@ class _Walk:
                     fields[path] = value
                     continue
                 kind = self._values.kind(value)
-                is_enum = kind == PLAIN and issubclass(type(value), enum.Enum)
-                fields[path] = value._name_ if is_enum else f"<{type(value).__name__}>"
-                if kind == OBJECT or (kind == MAPPING and set(map(type, dict.keys(value))) == {str}):
+                has_a_name = kind == PLAIN and issubclass(type(value), enum.Enum | sentinel)
+                fields[path] = self._values.brief(value) if has_a_name else f"<{type(value).__name__}>"
+                if kind == OBJECT or (kind == MAPPING and set(map(type, self._values.contents(value))) == {str}):
                     if id(value) not in queued_ids and prefix.count(".") < _DEEPEST:
                         queued_ids.add(id(value))
                         holders.append((f"{path}.", value))

@@ -20,7 +20,7 @@ _MOST_CONSTANTS = 20_000
 
 @dataclass(frozen=True, slots=True)
 class Instance:
-    """A copy of an object. For an enum member, only `name` is set."""
+    """A copy of an object. For an enum member or a sentinel, only `name` is set."""
 
     name: str
     attributes: tuple[tuple[str, Any], ...] = ()
@@ -124,7 +124,8 @@ class StateCopier:
         if kind == SEQUENCE:
             return tuple(self._copies(self.values.contents(value)))
         if kind == MAPPING:
-            items = zip(self._keys(dict.keys(value)), self._copies(dict.values(value)), strict=True)
+            contents = self.values.contents(value)
+            items = zip(self._keys(contents), self._copies(contents.values()), strict=True)
             has_defaults = issubclass(type(value), defaultdict | Counter)  # a read may have added an empty item
             return {key: item for key, item in items if item} if has_defaults else dict(items)
         if kind == SET:
@@ -139,7 +140,7 @@ class StateCopier:
         if issubclass(type(value), enum.Enum):
             is_scalar = issubclass(type(value), int | str) and type(value._value_) in _EXACT
             return value._value_ if is_scalar else Instance(str(value._name_))
-        return NOT_COMPARED
+        return Instance(value.__name__) if type(value) is sentinel else NOT_COMPARED
 
     def _copies(self, values: Any) -> list[Any]:
         known = self._constants.get

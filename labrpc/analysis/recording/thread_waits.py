@@ -24,6 +24,7 @@ class Wait(NamedTuple):
         has_ended: whether the thread has ended. If so, `origin` has the stack of its first wait.
         peer: the host that it called last.
         log_index: the index that `Raft.start` last gave to the thread, or 0.
+        waker: the thread that last ended a wait at the same line, if it now waits in the code under test itself.
     """
 
     origin: Origin
@@ -32,6 +33,7 @@ class Wait(NamedTuple):
     has_ended: bool = False
     peer: str = ""
     log_index: int = 0
+    waker: Wait | None = None
 
     @property
     def goes_on_by_itself(self) -> bool:
@@ -46,6 +48,7 @@ class ThreadWaits:
         self._host, self._moment = host, moment
         self._last_ran: dict[int, tuple[int, int, int]] = {}
         self._ended: list[Wait] = []
+        self._waker_by_site: dict[str, int] = {}
         self.peers: dict[int, str] = {}
         self.indices: dict[int, int] = {}
         self.overdue: set[int] = set()
@@ -65,6 +68,9 @@ class ThreadWaits:
             self.founders.remove(thread.ident)
             thread.on_exit.append(lambda: self._on_exit(first))
 
+    def on_wake(self, thread: GreenThread, waker: GreenThread) -> None:
+        self._waker_by_site[diagnosis.where(self._host, thread)] = waker.ident
+
     def _on_exit(self, first: Origin) -> None:
         at, trail, step = self._moment()
         self._ended.append(Wait(Origin(at, first.host, first.thread, first.stack, trail, step), "", has_ended=True))
@@ -73,20 +79,27 @@ class ThreadWaits:
         """Returns the threads and tasks that are in the code under test, the oldest first, then the ended threads."""
         host, waits, loop = self._host, [], 0
         for thread in host.threads.values():
-            owner = getattr(thread.wanted_lock, "owner", None)
-            holder = self._thread_origin(owner) if isinstance(owner, GreenThread) else None
-            waits.append(
-                Wait(
-                    self._thread_origin(thread),
-                    diagnosis.state(host, thread),
-                    holder,
-                    peer=self.peers.get(thread.ident, ""),
-                    log_index=self.indices.get(thread.ident, 0),
-                )
-            )
+            waits.append(self._wait_of(thread)._replace(waker=self._waker_of(thread)))
             loop = thread.ident if thread.runs_loop else loop
         waits += (Wait(self._origin(loop, name, frames), "waits") for name, frames in waiting_tasks(host))
         return [wait for wait in waits if wait.origin.stack] + self._ended
+
+    def _wait_of(self, thread: GreenThread) -> Wait:
+        owner = getattr(thread.wanted_lock, "owner", None)
+        return Wait(
+            self._thread_origin(thread),
+            diagnosis.state(self._host, thread),
+            self._thread_origin(owner) if isinstance(owner, GreenThread) else None,
+            peer=self.peers.get(thread.ident, ""),
+            log_index=self.indices.get(thread.ident, 0),
+        )
+
+    def _waker_of(self, thread: GreenThread) -> Wait | None:
+        waker = self._host.threads.get(self._waker_by_site.get(diagnosis.where(self._host, thread), -1))
+        if waker is None or waker is thread or not waker.parked:
+            return None
+        wait = self._wait_of(waker)
+        return wait if wait.origin.stack and not wait.goes_on_by_itself else None
 
     def _thread_origin(self, thread: GreenThread) -> Origin:
         return self._origin(thread.ident, diagnosis.thread_name(thread), diagnosis.server_frames(self._host, thread))

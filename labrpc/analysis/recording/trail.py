@@ -34,6 +34,12 @@ class Handed(NamedTuple):
     log_index: int
 
 
+class Queued(NamedTuple):
+    """A trail entry: the running statement passes the object whose `id` is `value` to a `put`."""
+
+    value: int
+
+
 class Seen(Struct, gc=False):
     """A trail entry: the statement `key` read or computed a value; see `labrpc.compiler.recorded_values`.
 
@@ -74,7 +80,7 @@ class Trail(list[Any]):
 
     - the key of a statement that begins, or `ENTER` or `LEAVE` of `labrpc.compiler.recorded_lines`;
     - an access, as a plain tuple; see `Observer.list_accesses`;
-    - a `Change`, a `Handed`, a `Received`, a `Seen`, a `Woke` or a `Yielded`.
+    - a `Change`, a `Handed`, a `Queued`, a `Received`, a `Seen`, a `Woke` or a `Yielded`.
 
     Attributes:
         parents: for each thread, the length of the trail when another thread started it.
