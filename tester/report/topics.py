@@ -63,10 +63,11 @@ TOPICS: dict[str, Topic] = {
     **_rows(_WRONG, "starts", "no-misuse", "process-works", "result-types", "comes-to-rest", "figure-2"),
     # Raft's elections
     **_rows(_STUCK, "leader-in-time", "same-term"),
-    **_rows(Topic(variable=Variable.ROLE), "one-leader", "majority", "true-role", "steps-down"),
+    **_rows(Topic(variable=Variable.ROLE), "one-leader", "majority", "true-role"),
     **_rows(Topic(variable=Variable.TERM), "steady-term", "new-timeout"),
     **_rows(_WRONG, "one-vote", "vote-stays", "no-late-vote", "no-late-request", "up-to-date", "offers-its-log"),
     **_rows(_WRONG, "newer-term", "tells-its-term", "timer-reset", "starts-as-follower", "quiet-restart"),
+    "steps-down": _WRONG,
     # Raft's log
     **_rows(Topic("stuck", detail="commit", picture="logs"), "applied-in-time", "converges"),
     "sends-again": Topic("stuck", detail="commit"),

@@ -9,6 +9,7 @@ from dataclasses import dataclass
 from functools import cached_property
 from typing import NamedTuple
 
+from labrpc.compiler.case_clauses import Case
 from labrpc.compiler.recorded_lines import CHANGING_METHODS, key_of
 from tester.trace.source_lines import SourceLines, expressions_of, own_lines, statements_of
 
@@ -73,6 +74,11 @@ class Code:
         return isinstance(self.node, ast.While) and self.decides
 
     @cached_property
+    def is_a_waiting_loop(self) -> bool:
+        calls = (node.func for node in ast.walk(self.node) if isinstance(node, ast.Call))
+        return isinstance(self.node, ast.While) and not {"sleep", "wait", "wait_for"}.isdisjoint(map(_name, calls))
+
+    @cached_property
     def file(self) -> str:
         return self.site.rpartition(":")[0]
 
@@ -115,16 +121,11 @@ class Code:
     @cached_property
     def decides(self) -> bool:
         is_endless = isinstance(getattr(self.node, "test", None), ast.Constant)
-        return isinstance(self.node, ast.If | ast.While | ast.For | ast.AsyncFor | ast.Match) and not is_endless
+        return isinstance(self.node, ast.If | ast.While | ast.For | ast.AsyncFor) and not is_endless
 
     @cached_property
     def compares(self) -> bool:
         return any(isinstance(node, ast.Compare | ast.BoolOp) for node in self.nodes)
-
-    @property
-    def tests_a_type(self) -> bool:
-        """Whether the statement only asks which kind of object it has."""
-        return bool(self.calls) and self.calls.keys() <= {"isinstance", "hasattr"} and not self.compares
 
     @cached_property
     def computes(self) -> bool:
@@ -162,11 +163,11 @@ class Code:
 
     def has_in_a_handler(self, other: Code) -> bool:
         """Whether this is a `try` statement, and `other` is in one of its `except` clauses."""
-        handlers = self.node.handlers if isinstance(self.node, ast.Try) else []
+        handlers = self.node.handlers if isinstance(self.node, ast.Try | ast.TryStar) else []
         return any(handler.lineno <= other.node.lineno <= (handler.end_lineno or 0) for handler in handlers)
 
     def value_of(self, variable: str) -> ast.expr | None:
-        """Returns the expression that a tuple assignment gives to `variable`: `y` for `b` in `a, b = x, y`.
+        """Returns the expression that a tuple or a pattern gives to `variable`: `y` for `b` in `a, b = x, y`.
 
         Returns None in all other cases. Any expression in the statement may then have contributed to the value.
         """
@@ -175,6 +176,9 @@ class Code:
                 return next(
                     (value for target, value in zip(targets, values, strict=False) if _name(target) == variable), None
                 )
+            case Case():
+                captures = (node for node in self.nodes if isinstance(node, ast.NamedExpr))
+                return next((capture.value for capture in captures if capture.target.id == variable), None)
         return None
 
     def argument(self, function: str, parameters: list[str], parameter: str) -> ast.expr | None:

@@ -19,6 +19,7 @@ from collections.abc import Callable, Iterator, Set
 from itertools import islice, takewhile
 
 from labrpc.analysis.recording.recording import Change, Recording, Variable
+from labrpc.analysis.recording.trail import Handed, Queued
 from tester.judge.applied_commands import IN_ORDER, SAME_COMMAND, SNAPSHOT_STATE
 from tester.judge.election_timers import TIMER_RESET
 from tester.report.case import Case
@@ -28,7 +29,6 @@ from tester.report.causes.dependencies import NO_VALUE, Dependencies, Edge, Ques
 from tester.report.causes.guards import guards_of, last_whole_iteration
 from tester.report.causes.service_reactions import handling_of_index
 from tester.report.causes.steps import Step
-from tester.trace.run_elements import Message
 
 _MOST_WRITES, _FARTHEST = 4, 200
 
@@ -66,7 +66,8 @@ class Decisions:
             later_steps = early.frame.steps[early.number : early.number + _FARTHEST]
             hand_over = next(filter(_makes_a_thread, later_steps), None)
             return [early, action, hand_over or self._start_of_the_thread(early)]
-        return [action, _loose_hand_over(action) or self._start_of_the_thread(action) or self._commit(action)]
+        cause = _loose_hand_over(action) or self._start_of_the_thread(action) or self._commit(action)
+        return [action, _delivery(action, self._verdict.index or 0), cause]
 
     def _overtaking_delivery(self, action: Step) -> Step | None:
         """If another thread's message has taken the service past the verdict's entry, returns the step that made it."""
@@ -90,9 +91,10 @@ class Decisions:
         """Returns the writes with which the server installed the snapshot, and those with which its leader got it."""
         names = self._names[Variable.SNAPSHOT]
         installed = _last_write(action, names, _is_a_number)
-        request = installed and installed.frame.received
+        request = (installed or action).frame.received
         sent = self._graph.step_of(request.origin) if request else None
-        made = sent and _last_write(sent, names, _is_no_flag)
+        # If the leader has sent a snapshot that it never had, what matters is why it did so.
+        made = sent and (_last_write(sent, names, _is_no_flag) or self._start_of_the_thread(sent) or sent)
         # Wrong contents come from the leader, but a wrong moment does not.
         first, second = (made, installed) if self._verdict.breaks(SNAPSHOT_STATE) else (installed, made)
         beside = first.frame.steps if first else []
@@ -123,15 +125,13 @@ class Decisions:
         index = self._verdict.index or 0
         for append in reversed(self._run.appends_to(action.of.trail.host)):
             if append.accepted and append.first - 1 <= index <= append.last and append.entries:
-                return _storing_step(self._reaction_to(append.message), self._names[Variable.LOG])
+                handling = self._graph.reaction_to(self._origins.get(append.message.order), append.message.target)
+                writes = [step for step in handling if self._names[Variable.LOG] & step.code.changes]
+                return next(iter(writes or handling[-1:]), None)
         # A leader has made the entry itself, and may have appended others since.
         return _last_write(
             action, self._names[Variable.LOG], lambda change: change.edit is None or change.edit.first <= index
         )
-
-    def _reaction_to(self, message: Message) -> list[Step]:
-        origin = self._origins.get(message.order)
-        return [] if origin is None else self._graph.reaction_to(origin, message.target)
 
 
 def _changes_before(step: Step, names: Set[str], fits: Callable[[Change], bool]) -> Iterator[Change]:
@@ -140,12 +140,6 @@ def _changes_before(step: Step, names: Set[str], fits: Callable[[Change], bool])
         is_of_raft = type(entry) is Change and "".join(entry.origin.stack[:1]).startswith("raft/")
         if is_of_raft and attribute_of(entry.field) in names and fits(entry):
             yield entry
-
-
-def _storing_step(handling: list[Step], log_names: Set[str]) -> Step | None:
-    """Returns the step of a request's `handling` that wrote to the log, or else its last step."""
-    writes = [step for step in handling if log_names & step.code.changes]
-    return next(iter(writes or handling[-1:]), None)
 
 
 def _is_a_number(change: Change) -> bool:
@@ -157,8 +151,21 @@ def _is_no_flag(change: Change) -> bool:
 
 
 def _last_write(step: Step, names: Set[str], fits: Callable[[Change], bool] = bool) -> Step | None:
+    """Returns None for the value of a first start, which has decided nothing."""
     change = next(_changes_before(step, names, fits), None)
-    return None if change is None else step.of.before(change.origin.step, change.origin.stack[0])
+    write = step.of.before(change.origin.step, change.origin.stack[0]) if change else None
+    return None if write is None or write.is_of_a_first_start else write
+
+
+def _delivery(action: Step, index: int) -> Step | None:
+    """Returns the step that put the message of `action` into `apply_ch`. It may come much later, as in a batch."""
+    end_by_message: dict[int, int] = {}
+    for end, entry in enumerate(action.of.trail[action.position :], action.position + 1):
+        if type(entry) is Queued:
+            end_by_message[entry.value] = end
+        elif type(entry) is Handed and entry.log_index == index and entry.value in end_by_message:
+            return action.of.before(end_by_message[entry.value])
+    return None
 
 
 def _loose_hand_over(action: Step) -> Step | None:

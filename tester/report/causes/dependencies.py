@@ -102,9 +102,9 @@ class Dependencies:
         position = steps.trail.parents.get(thread)
         return steps.before(position) if position else None
 
-    def reaction_to(self, origin: Origin, host: str) -> list[Step]:
-        """Returns the steps with which `host` handled the message that was made at `origin`."""
-        return [step for steps in self.incarnations if steps.trail.host == host for step in steps.reaction_to(origin)]
+    def reaction_to(self, origin: Origin | None, host: str) -> list[Step]:
+        """Returns the steps with which `host` handled the message that was made at `origin`, if that is recorded."""
+        return [*steps.reaction_to(origin) for steps in self.incarnations if origin and steps.trail.host == host]
 
     def of(self, question: Question) -> dict[Edge, list[Question]]:
         if question not in self._edges:

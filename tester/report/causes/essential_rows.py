@@ -11,6 +11,7 @@ import ast
 from collections.abc import Collection
 
 from labrpc.base.verdict import Verdict
+from labrpc.compiler.case_clauses import Case, Subject
 from labrpc.compiler.recorded_values import DECISION, RESULT
 from tester.judge.recoverable import OF_SAVES
 from tester.report.causes.code_facts import Code, CodeFacts, uses_of
@@ -57,12 +58,13 @@ class EssentialRows:
     def of(self, call: Call, event_site: str) -> Call:
         """Returns `call` with only its essential rows, and with the row at `event_site`.
 
-        At least one row stays, and so do the callers of each row.
+        At least one row stays, and so do the callers of each row, and the `match` of each `case`.
         """
         steps = [row.step for row in call.rows]
         kept = [step for step in steps if step.code in self._named or self._is_essential(step, steps)] or [call.step]
         event_steps = [step for step in steps if step.code.site == event_site]
         needed = {caller for step in (*kept, *event_steps) for caller in step.callers()}
+        needed |= {step.header for step in needed if step.header}
         rows = [row for row in call.rows if row.step in needed]
         rows = self._with_closed_helpers(rows, [call.anchor, *event_steps])
         return call._replace(rows=rows or call.rows[-1:])
@@ -117,9 +119,9 @@ class EssentialRows:
                 return not code.calls and all(item.optional_vars is None for item in items)
             case ast.Expr():
                 return bool(code.calls) and code.calls.keys() <= _LOCKING
-            case ast.If(test) | ast.While(test):
+            case ast.If(test) | ast.While(test) if not isinstance(code.node, Case):
                 return not code.compares and uses_of(test).names <= self._source.stop_flags
-        return isinstance(code.node, ast.Break | ast.Continue | ast.Try)
+        return isinstance(code.node, ast.Break | ast.Continue)
 
     def _only_waits(self, code: Code) -> bool:
         """Whether the statement only waits or wakes a thread, directly or through a helper that does nothing else."""
@@ -145,8 +147,8 @@ def _has_a_shown_result(helper: Frame) -> bool:
 
 
 def _only_dispatches(step: Step) -> bool:
-    """Whether a handler only finds out which kind of request it has. The next row shows the result of that."""
-    return isinstance(step.code.node, ast.Match) or (step.code.tests_a_type and not step.values.get(DECISION, True))
+    """Whether a handler only finds out which kind of request it has. A later row shows the result of that."""
+    return isinstance(step.code.node, Subject) or (step.only_tests_a_type and not step.values.get(DECISION, True))
 
 
 def _has_effect(step: Step) -> bool:

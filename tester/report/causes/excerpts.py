@@ -83,6 +83,8 @@ class Excerpt:
     def _show(self, step: Step) -> None:
         self.steps[step] = None
         self.codes.add(step.code)
+        if step.header is not None:
+            self._show(step.header)
 
     def fill(self, size: int, nearness: Mapping[Step, float], is_suspect: Callable[[Step], bool]) -> None:
         """Adds other steps of the shown calls, and then of the functions that they call, until there are `size`."""

@@ -1,6 +1,7 @@
 """Says what an executed statement came to, in a text that stands beside the statement.
 
     if place > self.length():                     false: 0 > 2
+    case Answer(success=True):                    no match
     end = place + 1                               1
     self.items = self.items[:end]                 3 items → 1
     return Answer(self.epoch, False)              epoch=1, success=False
@@ -15,6 +16,7 @@ import ast
 import re
 
 from labrpc.analysis.recording.recording import Change
+from labrpc.compiler.case_clauses import Subject
 from labrpc.compiler.recorded_values import DECISION, condition_of, label_of, operands_of
 from tester.report.causes.steps import Step, Value, Values
 
@@ -27,7 +29,7 @@ _LONGEST_CONTAINER = 50
 
 
 def decision_of(step: Step) -> bool | None:
-    """Returns how the condition of an `if` or a `while` came out, or None for any other statement."""
+    """Returns how an `if`, a `while` or a `case` came out, or None for any other statement."""
     decision = step.values.get(DECISION)
     return None if decision is None else bool(decision)
 
@@ -41,6 +43,10 @@ def outcome_of(step: Step, turn: Values, shown_below: Value = None, *, is_brief:
         is_brief: whether to omit the fields that have their default value, and to name a long list or dict in a
             condition instead of spelling it out.
     """
+    if step.misses_its_pattern:
+        return "no match"
+    if step.has_raised:
+        return "raises an exception that is caught"
     decision = decision_of(step)
     if decision is not None:
         return _joined(str(decision).lower(), _condition(step, is_brief), ": ")
@@ -130,9 +136,9 @@ class _Filling:
             case ast.BinOp(left, arithmetic, right):
                 filled_left, filled_right = self.of(left), self.of(right)
                 return filled_left and filled_right and ast.BinOp(filled_left, arithmetic, filled_right)
-            case ast.Tuple(items):
+            case ast.Tuple(items) | ast.List(items) | ast.Set(items):
                 filled_items = self._evaluated(items)
-                return ast.Tuple(filled_items) if len(filled_items) == len(items) else None
+                return type(node)(filled_items) if len(filled_items) == len(items) else None
         return node
 
     def _of_clauses(self, operator: ast.boolop, clauses: list[ast.expr]) -> ast.expr | None:
@@ -249,6 +255,6 @@ def _without_class(text: str, expression: ast.expr | None) -> str:
 
 def _count_of_targets(statement: ast.stmt) -> int:
     match statement:
-        case ast.Assign([ast.Tuple(targets), *_]):
+        case ast.Assign([ast.Tuple(targets) | ast.List(targets), *_]) | Subject(value=ast.Tuple(targets)):
             return len([target for target in targets if label_of(target) != "_"])
     return 1

@@ -20,6 +20,7 @@ from typing import Any
 from labrpc.analysis.recording.recording import Change, Origin
 from labrpc.analysis.recording.trail import MADE, Received, Seen, Trail, Woke, Yielded
 from labrpc.base.host_names import is_clerk
+from labrpc.compiler.case_clauses import Case
 from labrpc.compiler.recorded_lines import ENTER, LEAVE
 from labrpc.compiler.recorded_values import DECISION
 from tester.report.causes.code_facts import Code, CodeFacts
@@ -156,6 +157,26 @@ class Step:
     def decides(self) -> bool:
         """Whether the step chose what ran next, as a condition or by an exception."""
         return self.code.decides or self.has_raised
+
+    @property
+    def misses_its_pattern(self) -> bool:
+        """Whether this is a `case` that has failed before its guard."""
+        return isinstance(self.code.node, Case) and [seen.value for seen in self.readings] == [False]
+
+    @property
+    def only_tests_a_type(self) -> bool:
+        """Whether the step has only asked which kind of object it has."""
+        node, calls = self.code.node, self.code.calls
+        if isinstance(node, Case):
+            return not node.compares_values and (node.guard is None or self.misses_its_pattern)
+        return bool(calls) and calls.keys() <= {"isinstance", "hasattr"} and not self.code.compares
+
+    @property
+    def header(self) -> Step | None:
+        """If this is a `case`, the step of its `match`."""
+        subject = getattr(self.code.node, "subject", None)
+        earlier_steps = (self.frame.steps[number] for number in reversed(range(self.number if subject else 0)))
+        return next((step for step in earlier_steps if step.code.node is subject), None)
 
     @property
     def is_a_jump(self) -> bool:

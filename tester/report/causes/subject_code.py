@@ -119,11 +119,8 @@ class SubjectCode:
         anchor = writes[-1] if writes else maker if maker in steps else steps[-1]
         assert anchor is not None
         self.events[anchor] = exchange.order
-        telling = {
-            step.code: step
-            for step in steps
-            if (is_informative(step) or _makes_a_value(step)) and not _dispatches(step)
-        }
+        deciding_steps = (step for step in steps if not step.only_tests_a_type)
+        telling = {step.code: step for step in deciding_steps if is_informative(step) or _makes_a_value(step)}
         return [Lead([anchor, *telling.values()], is_whole=True)]
 
     def _changes_by(self, exchange: Exchange) -> list[Change]:
@@ -170,8 +167,3 @@ def _makes_a_value(step: Step) -> bool:
         and any(name.islower() and name not in ("shard_of", "get") for name in step.code.calls)
         and not step.callees
     )
-
-
-def _dispatches(step: Step) -> bool:
-    """Whether the statement only asks which kind of request it has."""
-    return isinstance(step.code.node, ast.Match) or step.code.tests_a_type

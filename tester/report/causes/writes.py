@@ -76,10 +76,15 @@ def _log_writes(call: Call, recording: Recording, states: ServerStates) -> Itera
 
 
 def _bears_on_the_failure(step: Step, call: Call) -> bool:
-    """If a call is shown for a write or a save, its other writes are innocent. So are those of a constructor."""
-    if step.is_in_a_lock:
+    """If a call is shown for a write or a save, its other writes are innocent. So are those of a constructor.
+
+    If it is shown for a decision, the writes outside that statement are.
+    """
+    anchor = call.anchor
+    is_inside = any(caller.frame is anchor.frame and anchor.code.contains(caller.code) for caller in step.callers())
+    if step.is_in_a_lock or (anchor.decides and not is_inside):
         return False
-    return step is call.anchor or not (call.anchor.code.changes or call.anchor.saves or step.is_in_constructor)
+    return step is anchor or not (anchor.code.changes or anchor.saves or step.is_in_constructor)
 
 
 def _described(change: Change, step: Step, recording: Recording) -> str:

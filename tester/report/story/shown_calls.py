@@ -1,7 +1,7 @@
 """Ties the calls of a report's code section to the story: adds the message that each handles, and what it changes.
 
 A call gives its number to one of its events, and no event has two numbers. If a statement of the call has made one of
-those events, the code section marks that statement.
+those events, the code section marks that statement. If it has made none, the decision on its message is marked.
 """
 
 from __future__ import annotations
@@ -39,6 +39,8 @@ def add_shown_calls(draft: Draft, causes: Causes) -> dict[int, str]:
         if marked_row := _row_to_mark(rows, link):
             marked_sites[number] = marked_row.site
             marked_row.event.is_marked = marked_row.event.kind == Kind.CHANGE and not marked_row.event.call
+        elif link.place_of(link.deciding_site) is not None:
+            marked_sites[number] = link.deciding_site
     return marked_sites
 
 

@@ -31,7 +31,16 @@ def examine_marks(failure: Failure, audit: Audit) -> None:
     for number, link in enumerate(failure.report.causes.brief_chain if story.events else (), 1):
         audit.add(Check.CALL_HAS_A_ROW, [row.call for row in story.events].count(number) == 1, link.heading)
         if site := story.marked_sites.get(number):
-            audit.add(Check.MARKED_STATEMENT, _has_made_a_row(failure, link, site), f"{site} in {link.heading}")
+            is_true = _has_made_a_row(failure, link, site) or _has_decided_on_the_message(failure, link, site)
+            audit.add(Check.MARKED_STATEMENT, is_true, f"{site} in {link.heading}")
+
+
+def _has_decided_on_the_message(failure: Failure, link: Link, site: str) -> bool:
+    """Whether `site` is a shown decision, in a call that ran after a message had reached its host."""
+    line = link.lines[link.place_of(site)]
+    if site != link.deciding_site or not line.outcome:
+        return False
+    return _has_arrived(failure, link._replace(event=link.handled))
 
 
 def _has_made_a_row(failure: Failure, link: Link, site: str) -> bool:

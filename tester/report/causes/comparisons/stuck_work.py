@@ -365,6 +365,9 @@ class _EndOfRun:
         holder = wait.holder
         if holder is not None and holder.stack and holder != origin:
             return Finding(f"{text} (at {self._source.place(holder.stack[0])})", (holder, origin), events, is_cause)
+        if (waker := wait.waker) is not None and self._is_old(waker.origin.at):
+            text += f"; the thread that last ended such a wait is at {self._source.place(waker.origin.stack[0])}"
+            return Finding(f"{text}, where it {waker.state}", (waker.origin, origin), events, is_cause)
         return Finding(text, (origin,), events, is_cause)
 
     def _waits_only_for_a_moment(self, wait: Wait) -> bool:

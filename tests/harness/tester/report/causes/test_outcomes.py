@@ -44,6 +44,14 @@ OUTCOME_BY_STATEMENT = {
     "note = Note('a, count=0, b', is_late=False)": "text='a, count=0, b', count=0, is_late=False, data=b''",
     "same_note = note": "Note(text='a, count=0, b', count=0, is_late=False, data=b'')",
     "empty_note = Note()": "text='', count=0, is_late=False, data=b''",
+    "if self.choice in [NOBODY, term]:": "true: NOBODY in [NOBODY, 3]",
+    "if term not in {self.term, 4}:": "true: 3 not in {5, 4}",
+    "self.choice = self.choice if term > 9 else ANYBODY": "ANYBODY: … if 3 > 9 else …",
+    "self.next_index |= {1: term}": "next_index[1] = 3",
+    "voters = {1}": "{1}",
+    "voters |= {term}": "{1, 3}",
+    "head, *tail = self.matches": "head=4, tail=[0]",
+    "answer = Reply(self.term, term >= self.term)": "term=5, success=False: 3 >= 5",
     "return Reply(self.term, False)": "term=5, success=False",
 }
 
@@ -52,6 +60,8 @@ import enum
 import threading
 from dataclasses import dataclass
 from labrpc import rpc
+
+NOBODY, ANYBODY = sentinel("NOBODY"), sentinel("ANYBODY")
 
 class Role(enum.Enum):
     FOLLOWER = 1
@@ -80,6 +90,7 @@ class Server:
     def __init__(self):
         self.term, self.vote, self.role, self.is_killed = 2, None, Role.FOLLOWER, False
         self.ids = [10**12] * 5
+        self.choice, self.next_index = NOBODY, frozendict({0: 1, 1: 1})
         self.log, self.matches, self.tickets, self.branches, self.mu = [7, 8, 9], [4, 4], 0, 0, threading.Lock()
 
     def ticket(self):
