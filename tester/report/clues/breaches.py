@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Mapping
 from itertools import islice
 
-from labrpc.base.code_rules import CALLS_RETURN, THREADS_SURVIVE
+from labrpc.base.code_rules import CALLS_RETURN, RPC_UNDER_LOCK, THREADS_SURVIVE
 from labrpc.base.host_names import host_title
 from labrpc.base.verdict import Rule, Verdict
 from labrpc.wire.journal import Event, Reported
@@ -47,7 +47,7 @@ _EXPLAINS: dict[str, tuple[Rule | str, ...]] = {
     "commit_index": _OF_AN_INDEX,
     "last_applied": (*_OF_AN_INDEX, *_OF_A_SERVICE),
     **dict.fromkeys((TIMER_RESET.name, NEW_TIMEOUT.name, TELLS_ITS_TERM.name), _OF_A_DELAY),
-    **dict.fromkeys(("rpc-under-lock", "wait-under-lock"), (CALLS_RETURN, *_OF_A_DELAY)),
+    **dict.fromkeys((RPC_UNDER_LOCK, "wait-under-lock"), (CALLS_RETURN, *_OF_A_DELAY)),
     VOTE_STAYS.name: (ONE_VOTE, *FALSE_LEADER),
 }
 """The rules that a warning can explain, by the variable that it is about, or else by its own rule."""

@@ -42,20 +42,22 @@ class Finder:
     search: Search
     rules: tuple[Rule | str, ...]
     of_an_election: bool
+    unless: str
 
     def __call__(self, run: Case) -> Iterator[Clue]:
         return self.search(run) if run.breaks(self.rules) else iter(())
 
 
-def explains(*rules: Rule | str, of_an_election: bool = False) -> Callable[[Search], Finder]:
+def explains(*rules: Rule | str, of_an_election: bool = False, unless: str = "") -> Callable[[Search], Finder]:
     """Declares a finder, and the rules whose breach its fact can cause or describe. It is silent for all others.
 
     Args:
         of_an_election: whether the fact only keeps servers from being elected, so that the next leader makes it good.
+        unless: a kind of warning that can cause the fact, and would make the clue misleading.
 
     Raises:
         ValueError: `rules` is empty.
     """
     if not rules:
         raise ValueError("a finder explains no rule; name those that its fact can break")
-    return lambda search: Finder(search, rules, of_an_election)
+    return lambda search: Finder(search, rules, of_an_election, unless)

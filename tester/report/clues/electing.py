@@ -7,6 +7,7 @@ from collections.abc import Iterator
 from itertools import pairwise
 from typing import NamedTuple
 
+from labrpc.base.code_rules import RPC_UNDER_LOCK
 from tester.base.text import listed, seconds
 from tester.judge.clerk_rules import JUSTIFIED_MAYBE
 from tester.judge.election_timers import TIMER_RESET
@@ -277,7 +278,7 @@ def _has_ignored(vote: Vote, later: Vote) -> bool:
     return is_answered_first and is_new_election and is_still_behind
 
 
-@explains(*NO_LEADER, *STALLED, of_an_election=True)
+@explains(*NO_LEADER, *STALLED, of_an_election=True, unless=RPC_UNDER_LOCK)
 def simultaneous_elections(run: Case) -> Iterator[Clue]:
     """Finds that in most terms several servers started their elections at almost the same time."""
     began: dict[int, dict[str, Vote]] = defaultdict(dict)

@@ -10,7 +10,7 @@ from collections import Counter
 from collections.abc import Sequence
 from typing import Literal, NamedTuple
 
-from labrpc.base.code_rules import CALLS_RETURN, LOST_VALUE
+from labrpc.base.code_rules import CALLS_RETURN, LOST_VALUE, RPC_UNDER_LOCK
 from labrpc.base.host_names import host_title
 from labrpc.base.verdict import Verdict
 from labrpc.machine.stdlib.futures import UNRETRIEVED
@@ -51,9 +51,9 @@ def relevant_remarks(
     verdict: Verdict, causes: Causes, races: Sequence[Race], warnings: Sequence[Verdict]
 ) -> list[Remark]:
     """Returns the remarks that something links to `verdict`. The best comes first."""
-    certain_findings = [finding for finding in causes.findings if finding.is_cause]
-    new_findings = [finding for finding in causes.findings if finding.places != {verdict.place}]
-    findings = certain_findings or new_findings
+    findings = [finding for finding in causes.findings if not finding.is_a_slip]
+    certain_findings = [finding for finding in findings if finding.is_cause]
+    findings = certain_findings or [finding for finding in findings if finding.places != {verdict.place}]
     # If the report shows no code, the clues are all that the student has.
     clues = causes.clues[:1] if causes.chain else causes.clues
     # A certain finding has displaced all clues; see `find_causes`. Any other finding says less than a clue.
@@ -62,15 +62,20 @@ def relevant_remarks(
     if race := deciding_race(causes, races):
         remarks.append(Remark("clue", describe(race)))
     named_places = {verdict.place, *(clue.place for clue in clues)}.union(*(finding.places for finding in findings))
+    held_locks = [warning for warning in warnings if warning.rule == RPC_UNDER_LOCK][:1]
     warnings = [warning for warning in warnings if not (warning.place and warning.place in named_places)]
-    warnings = [warning for warning in warnings if not _repeats(warning, verdict)]
-    remarks += [Remark("warning", _without_bookkeeping(warning)) for warning in _ranked(warnings, causes, verdict)[:1]]
-    return remarks
+    warnings = [warning for warning in warnings if not _repeats(warning, verdict) and warning.rule != RPC_UNDER_LOCK]
+    remarks += map(_remark_of, _ranked(warnings, causes, verdict)[:1])
+    # Each of these is a mistake whether or not it has caused the failure, and is quick to mend.
+    slips = [Remark("found", finding.text) for finding in causes.findings if finding.is_a_slip]
+    if any(can_explain(warning, verdict) for warning in held_locks):
+        return [*slips, *map(_remark_of, held_locks), *remarks]
+    return [*slips, *remarks, *map(_remark_of, held_locks)]
 
 
 def remarked_events(remarks: Sequence[Remark]) -> list[int]:
     """Returns the events that the story tells for the best finding and the best clue."""
-    best_finding = [remark for remark in remarks if remark.title == "found"][:1]
+    best_finding = [remark for remark in remarks if remark.title == "found" and remark.events][:1]
     best_clue = [remark for remark in remarks if remark.title == "clue"][:1]
     return [event for remark in (*best_finding, *best_clue) for event in remark.events[:_MOST_EVENTS]]
 
@@ -117,10 +122,11 @@ def _repeats(warning: Verdict, verdict: Verdict) -> bool:
     return is_same_event and warning.hosts[:1] == verdict.hosts[:1]
 
 
-def _without_bookkeeping(warning: Verdict) -> str:
+def _remark_of(warning: Verdict) -> Remark:
     """Leaves out when the tester noticed the problem, and what it costs. `pytest -v` has both."""
     parts = (clause.strip().removesuffix(";") for clause in clauses(warning.text, 0))
-    return "; ".join(part for part in parts if not part.startswith(("detected at ", f"rule {warning.rule} ")))
+    bookkeeping = "detected at ", f"rule {warning.rule} "
+    return Remark("warning", "; ".join(part for part in parts if not part.startswith(bookkeeping)))
 
 
 def _ranked(warnings: Sequence[Verdict], causes: Causes, verdict: Verdict) -> list[Verdict]:

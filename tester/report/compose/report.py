@@ -270,7 +270,7 @@ def _clues(evidence: Evidence, cluster: Cluster, case: Case) -> list[Clue]:
     breach = breach_clues(case, evidence.journal, cluster.coordinator.breaches)
     replies = harmful_replies(verdict, cluster.coordinator.waived, cluster.coordinator.waived_texts)
     breach += (replace(clue, orders=evidence.as_kept(clue.orders)) for clue in replies)
-    return [*breach, *clues_of(case, cluster.protocol)]
+    return [*breach, *clues_of(case, cluster.protocol, {warning.rule for warning in cluster.coordinator.diagnosed})]
 
 
 def _with_races(report: Report, evidence: Evidence, run: Case, races: Sequence[Race]) -> Report:
