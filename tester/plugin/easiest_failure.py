@@ -23,9 +23,9 @@ from labrpc.virtual.interpreter_state import collecting_afterwards
 from tester.engine.attempt import Attempt
 from tester.plugin.collected_test import PytestTest
 from tester.plugin.conclusion import explain_again
+from tester.plugin.difficulty import Difficulty
 from tester.plugin.longrepr import Crash, Longrepr
 from tester.plugin.report import PrintedReport, prints_reports
-from tester.report.compose.failure_kinds import Difficulty
 
 EASIEST = pytest.StashKey["EasiestFailure"]()
 

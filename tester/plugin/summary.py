@@ -16,6 +16,7 @@ from tester.base.text import listed, some, wrapped_lines
 from tester.engine.risks import cost_sentence, is_only_risk
 from tester.judge.data_races import NO_RACE
 from tester.plugin import left_out, next_steps, points, unproven_passes
+from tester.plugin.difficulty import easiest_first
 from tester.plugin.last_screen import LastScreen, Opening
 from tester.plugin.longrepr import Longrepr
 from tester.plugin.options import SETTINGS
@@ -55,13 +56,13 @@ class Summary:
         self._points = _points_lines(reporter, runs)
         self._last_screen = None
         if runs and has_reports and self._columns is not None:
-            self._last_screen = _last_screen_of(failure_kinds.easiest_first(shown_runs)[0].runs[0], self._columns)
+            self._last_screen = _last_screen_of(easiest_first(shown_runs)[0].runs[0], self._columns)
         if self._replaces_list_of_failures(len(failed), len(runs)):
             reporter.reportchars = reporter.reportchars.replace("f", "")
 
     def _show_one_report(self, runs: Sequence[FailedRun]) -> list[FailedRun]:
         """Lets pytest print the easiest failure in full, after the box of each other kind. Returns those runs."""
-        shown_runs = _hide_repetitions(failure_kinds.easiest_first(runs))
+        shown_runs = _hide_repetitions(easiest_first(runs))
         for run in shown_runs[1:]:
             report = run.source
             if report.raftlab_brief and isinstance(report.longrepr, Longrepr):  # another plugin may have replaced it
@@ -125,7 +126,7 @@ class Summary:
         if not self._has_one_report:
             yield from failure_kinds.rule_summary(self._others, self._columns)
             return
-        for kind in failure_kinds.easiest_first(self._others):
+        for kind in easiest_first(self._others):
             yield from _shared_report_lines(kind.runs)
         if len({run.test for run in self._others}) > 1:
             yield "For the whole report of another failure, run its replay command or add -v."

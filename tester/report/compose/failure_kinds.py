@@ -12,11 +12,11 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
-from typing import Any, NamedTuple
+from typing import Any
 
 import msgspec
 
-from labrpc.base.code_rules import IS_IMPLEMENTED, NO_DEADLOCK, NO_MISUSE, STARTS, THREADS_SURVIVE
+from labrpc.base.code_rules import IS_IMPLEMENTED, NO_MISUSE, STARTS
 from labrpc.base.verdict import ASSERTION, ERROR, Verdict
 from tester.base.shell_words import folded
 from tester.base.terminal_excerpt import clipped
@@ -24,7 +24,6 @@ from tester.base.text import some
 from tester.clusters.run import Run
 from tester.engine.risks import is_only_risk
 from tester.judge.old_verdicts import OLD
-from tester.report.topics import topic_of
 
 _SEEDS_SHOWN = 6
 
@@ -163,39 +162,6 @@ def group_by_rule(runs: Iterable[FailedRun]) -> dict[str, list[FailedRun]]:
     for run in sorted(runs, key=lambda run: (run.events is None, run.events, _name(run), len(run.seed), run.seed)):
         groups.setdefault(rule_title(run.verdict), []).append(run)
     return dict(sorted(groups.items(), key=lambda group: -len({run.test for run in group[1]})))
-
-
-class Difficulty(NamedTuple):
-    """Orders failures by how hard they are to understand. The seed and the replay command only break ties.
-
-    Attributes:
-        distance: how far this kind of verdict usually is from the mistake.
-    """
-
-    distance: int
-    events: int
-    seed: int
-    replay: str
-
-    @classmethod
-    def of(cls, verdict: Verdict, run: Run, replay: str) -> Difficulty:
-        if verdict.breaks(THREADS_SURVIVE, NO_DEADLOCK, NO_MISUSE, STARTS):  # it names a line of the code under test
-            distance = 0
-        elif topic_of(verdict).is_safety:  # it names an event that was wrong
-            distance = 1
-        elif run.clusters and not verdict.breaks(IS_IMPLEMENTED, ERROR):  # it says only what did not happen
-            distance = 2
-        else:  # no mistake in the code under test can be shown
-            distance = 3
-        return cls(distance, length_of(run), run.seed, replay)
-
-
-def easiest_first(runs: Iterable[FailedRun]) -> list[FailureKind]:
-    """Groups runs from `reported` by kind, across tests. Both the kinds and their runs are sorted by `Difficulty`."""
-    runs_by_kind: dict[tuple[str, str], list[FailedRun]] = {}
-    for run in sorted(runs, key=lambda run: run.source.raftlab_difficulty):
-        runs_by_kind.setdefault(run.verdict.kind, []).append(run)
-    return [FailureKind(same) for same in runs_by_kind.values()]
 
 
 def rule_summary(runs: Iterable[FailedRun], columns: int | None = None) -> Iterator[str]:

@@ -146,6 +146,22 @@ def test_a_verdict_that_is_closer_to_the_mistake_wins_over_a_shorter_run(run, ha
     assert [test for test, text in reports_in(run(tests=tests)).items() if "explore" in text] == ["test_long"]
 
 
+def test_a_plain_test_wins_over_a_shorter_storm(run):
+    tests = """
+        from tester.plugin import run_of
+
+        def test_storm(raft_cluster, request):
+            raft_cluster(servers=3).sleep(1)
+            run_of(request.node).is_stormy = True
+            assert False
+
+        def test_plain(raft_cluster):
+            raft_cluster(servers=3).sleep(2)
+            assert False
+    """
+    assert [test for test, text in reports_in(run(tests=tests)).items() if "explore" in text] == ["test_plain"]
+
+
 def test_a_broken_test_keeps_its_traceback(run):
     reports = reports_in(run(tests=TESTS.replace('assert False, "another kind"', "{}[7]")))
     assert ("Traceback" in reports["test_other"], "explore" in reports["test_short"]) == (True, True)
