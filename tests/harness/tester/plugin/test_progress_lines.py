@@ -105,8 +105,10 @@ def test_a_log_gets_plain_lines_with_an_estimate_unless_failures_may_end_the_ses
     monkeypatch.setattr(progress_line, "monotonic", itertools.count(0, 30).__next__)
     lines: list[str] = []
     reporter = SimpleNamespace(write_line=lines.append, flush=lambda: None, showfspath=None, isatty=lambda: False)
+    reporter.ensure_newline = lambda: None
     config: Any = SimpleNamespace(pluginmanager=SimpleNamespace(getplugin=lambda _: reporter))
     config.option = SimpleNamespace(maxfail=maxfail)
+    config.get_terminal_writer = lambda: SimpleNamespace(width_of_current_line=0)
     plugin = RunsUnderPytest(config, None, 1, is_summed_up=True)
     ids = [f"test_x.py::test_x[run{number}]" for number in range(3)]
     plugin.pytest_xdist_node_collection_finished(ids)
@@ -129,6 +131,13 @@ def test_the_first_failure_of_a_test_is_told_at_once(piped, tmp_path):
     before, _, _ = piped("-n0", expected=1).partition("= FAILURES =")
     assert before.count("fails with seed") == 1
     assert "\ntest_other fails with seed 1: it broke\n" in before
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("verbosity", [[], ["-q"], ["-v"]], ids=["default", "quiet", "verbose"])
+def test_the_announcement_of_a_failure_begins_a_line(piped, tmp_path, verbosity):
+    (tmp_path / "test_lab.py").write_text(f"{TESTS}\n    assert False, 'it broke'\n\ndef test_last(): pass")
+    assert "\ntest_other fails with seed 1: it broke\n" in piped("-n0", "--runs=1", *verbosity, expected=1)
 
 
 @pytest.mark.slow
