@@ -41,9 +41,8 @@ def report_page(report: Report, title: str | None = None, *, has_history_page: b
         facts["missing"] = " ".join(report.omissions.lines())
         facts |= {f"warning {number}": text for number, text in enumerate(report.warnings, 1)}
     if report.recording is not None:  # a file cannot notice later edits
-        facts["source"] = (
-            "the code is shown as it was in this run; `tester timeline` says which files have changed since"
-        )
+        advice = "the code is shown as it was in this run; `tester timeline` says which files have changed since"
+        facts.setdefault("source", advice)
     return page_html(
         report.trace,
         title=title or f"{report.test}, seed {report.seed}",

@@ -38,7 +38,7 @@ def report_text(
     """
     parts = Sections(report, colour=colour, columns=columns, names=names)
     facts = [("test", f"{title or report.test} at {place}"), ("rule", parts.verdict.rule), *report.facts.items()]
-    if report.trace is not None:
+    if report.trace is not None and report.journal_hash:
         facts.append(("journal", f"{report.events} events, hash {report.journal_hash}"))
     sections = [
         parts.box(parts.more()),
