@@ -4,6 +4,8 @@ from __future__ import annotations
 
 import dataclasses
 
+from tester.base.pages.document import static_page
+from tester.base.pages.markup import Markup, join, tag
 from tester.engine.graded import graded_test
 from tester.report.compose.evidence import Evidence
 from tester.report.compose.log_lines import ESCAPES
@@ -24,14 +26,20 @@ DRAWN_EVENTS = (40_000, 10_000, 2_000)
 
 
 def artefacts_of(evidence: Evidence, second: SecondRun) -> dict[str, bytes]:
-    """Returns the files that pytest would save for this run, within the size limits."""
+    """Returns the report and the pages of this run, as pytest would save them, but within the size limits."""
     omissions = Omissions()
     with omissions.guard("an explanation"):
-        _, report = whole_report(evidence, second)
+        report = _students_report(evidence, second)
         pages = _pages(evidence, second, report)
         return {"report.txt": _report(evidence, report), **pages}
     lines = str(evidence.verdict), f"to replay it: {evidence.replay}", *omissions.lines(), ""
     return {"report.txt": "\n".join(lines).encode("utf-8", "replace")}
+
+
+def _students_report(evidence: Evidence, second: SecondRun) -> Report:
+    """Returns the report without the journal's hash, which the database keeps for the instructor's replay."""
+    _, report = whole_report(evidence, second)
+    return dataclasses.replace(report, journal_hash="")
 
 
 def _report(evidence: Evidence, report: Report) -> bytes:
@@ -50,10 +58,19 @@ def _report(evidence: Evidence, report: Report) -> bytes:
 
 def _pages(evidence: Evidence, second: SecondRun, report: Report) -> dict[str, bytes]:
     """Returns the pages of `report`. A timeline gets fewer events if it would otherwise be too large."""
-    pages = pages_of(report)
+    pages = _pages_of(report)
     for most_events in DRAWN_EVENTS:
         if most_events < evidence.most_events and len(pages.get("timeline.html", b"")) > _MOST_PAGE:
-            _, shorter = whole_report(dataclasses.replace(evidence, most_events=most_events), second)
-            pages = pages_of(shorter)
-    too_long = f"<!doctype html><title>too long</title>This page is too long to be kept. Replay: {evidence.replay}"
-    return {name: page if len(page) <= _MOST_PAGE else too_long.encode() for name, page in pages.items()}
+            shorter = _students_report(dataclasses.replace(evidence, most_events=most_events), second)
+            pages = _pages_of(shorter)
+    return {name: page if len(page) <= _MOST_PAGE else _too_long(evidence) for name, page in pages.items()}
+
+
+def _pages_of(report: Report) -> dict[str, bytes]:
+    """Leaves out the fact "source", whose advice works only for a run that is saved in the reader's own lab."""
+    return pages_of(dataclasses.replace(report, facts={**report.facts, "source": ""}))
+
+
+def _too_long(evidence: Evidence) -> bytes:
+    body = join([tag("p", "This page is too long to be saved."), tag("p", f"Replay: {evidence.replay}")])
+    return static_page("too long", body, css=Markup("p { margin: 14px; overflow-wrap: anywhere; }")).encode()

@@ -176,9 +176,10 @@ class TestScore:
     def interval(self) -> tuple[float, float] | None:
         """The confidence interval of the pass rate.
 
-        It is None if no run counts, or if the runs were stopped early, which would bias it.
+        It is None if the runs were stopped early, which would bias it. It is also None for fewer than two runs, because
+        the interval of one run is 79 % wide, whatever the run has shown.
         """
-        if not self.counted or self.ended_early:
+        if self.counted < 2 or self.ended_early:
             return None
         return wilson(len(self.passed), self.counted)
 
@@ -189,6 +190,8 @@ class TestScore:
             return f"not run: {self.absent}"
         if self.ended_early:
             return self._why_ended_early()
+        if self.counted == self.rule.runs == 1:
+            return "passes its only run" if self.passed else "fails its only run"
         clauses = []
         if self.interval is not None:
             low, high = self.interval
@@ -196,6 +199,8 @@ class TestScore:
                 f"passes {len(self.passed)} of {self.counted} runs, 95 % confidence interval "
                 f"{percent(low)}–{percent(high)} %"
             )
+        elif self.counted:
+            clauses.append(f"passes {len(self.passed)} of {self.counted}")
         if self.unresolved:
             clauses.append(f"unresolved: {self._why_unresolved()}; {self._pending()}")
         return "; ".join(clauses)

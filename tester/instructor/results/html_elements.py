@@ -75,7 +75,11 @@ def link(text: str, *path: str, fragment: str = "") -> Markup:
 
 
 def anchor(test: TestScore) -> str:
-    return f"{test.rule.part}-{test.rule.test}"
+    return anchor_of(test.rule.part, test.rule.test)
+
+
+def anchor_of(part: str, test: str) -> str:
+    return f"{part}-{test}"
 
 
 def points(test: TestScore) -> Markup:
@@ -97,11 +101,13 @@ def difference(change: Decimal) -> str:
 
 def passes(test: TestScore) -> Markup:
     """Formats how many runs passed, with a bar for the confidence interval if there is one."""
+    if not test.counted:
+        return Markup("–")
+    share = f"{len(test.passed)} of {test.counted}"
+    if test.ended_early:
+        return tag("small", f"{share}, {'provisional' if test.is_settled else 'final'}")
     if test.interval is None:
-        state = "provisional" if test.is_settled else "final"
-        return tag("small", f"{len(test.passed)} of {test.counted}, {state}") if test.counted else Markup("–")
-    if test.counted == 1:  # the interval would span 79 % of the bar, whatever the run showed
-        return tag("small", f"{len(test.passed)} of 1")
+        return tag("small", share)
     low, high = test.interval
-    text = f"{len(test.passed)} of {test.counted}, {percent(low)}–{percent(high)} %"
+    text = f"{share}, {percent(low)}–{percent(high)} %"
     return join([interval_bar(len(test.passed) / test.counted, low, high), tag("small", text)])

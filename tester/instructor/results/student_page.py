@@ -11,8 +11,20 @@ from tester.course.grading.jobs_and_outcomes import Job, Outcome
 from tester.course.grading.one_test_score import TestScore
 from tester.course.grading.scores import PartScore, SubmissionScore
 from tester.course.submission.submission import Refusal
+from tester.engine.risks import earlier_rule
 from tester.instructor.results.grade_table import grade_table
-from tester.instructor.results.html_elements import Column, anchor, badge, code, link, passes, points, render, table
+from tester.instructor.results.html_elements import (
+    Column,
+    anchor,
+    anchor_of,
+    badge,
+    code,
+    link,
+    passes,
+    points,
+    render,
+    table,
+)
 from tester.instructor.results.lost_points_table import lost_points_section
 from tester.instructor.results.recorded_runs import recorded_like
 from tester.instructor.results.results_json import MOST_QUOTED, more_kinds, why_no_points
@@ -26,17 +38,19 @@ _Describe = Callable[[TestScore, SimilarFailures], Markup]
 
 _HIDDEN = frozenset({"hidden"})
 
-_LABELS = {"timeline.html": "timeline of the run", "report.txt": "report", "history.html": "clients' history"}
+_TIMELINE = "timeline.html"
+_PAGES = {_TIMELINE: "report and timeline", "history.html": "clients' history"}
+"""The files of a run that get a link, with their labels. A phone would show report.txt in tiny letters."""
 
-_HOW_TO_READ = (
-    "Every test runs with many seeds. A seed determines the whole run: messages, delays, faults, and the order of "
-    "threads. The share of runs that pass is an estimate for all seeds, and the 95 % interval shows how precise that "
-    "estimate is. In a bar, the mark is the share of runs that passed, and the thin line is the interval. The table "
-    "shows no interval after a single run, or if a test's remaining runs were skipped because they could not change "
-    "its points.",
-    "The first report of each kind of failure shows the lines of your code that led to it. A replay command repeats "
-    "any run exactly, and shows those lines too. Run the command in a lab folder that contains the submitted code. "
-    "`tester replay --help` explains how to stop the run at a given time, or to debug a server with pdb.",
+_ABOUT_INTERVALS = (
+    "If a test runs with several seeds, the share of runs that pass is an estimate for all seeds, and the 95 % "
+    "interval shows how precise that estimate is. In a bar, the mark is the share of runs that passed, and the thin "
+    "line is the interval."
+)
+_ABOUT_REPLAYS = (
+    "A seed determines the whole run: messages, delays, faults, and the order of threads. The first report of each "
+    "kind of failure shows the lines of your code that led to it. A replay command repeats any run exactly, and shows "
+    "those lines too. Run the command in a lab folder that contains the submitted code."
 )
 
 
@@ -51,7 +65,7 @@ def student_page(
 
     Args:
         course: the course's name.
-        artefacts: maps each failing run to its saved files, as {file name: content}. The page links to these files, and
+        artefacts: maps each failing run to its saved files, as {file name: content}. The page links to their pages, and
             expects them in failures/<test>-seed-<n>/.
         refused_parts: the parts for which the student's work was refused.
     """
@@ -72,7 +86,7 @@ def student_page(
         for alike in groups:
             body += _failing_test(alike[0], describe) if len(alike) == 1 else _failing_alike(alike, describe)
     body += _warnings(visible)
-    body.append(tag("footer", *(tag("p", text) for text in _HOW_TO_READ)))
+    body += _footer(visible)
     return render(f"{name}: results", [tag("main", *body)])
 
 
@@ -146,6 +160,17 @@ def _warnings(score: SubmissionScore) -> Iterator[Markup]:
         yield tag("code", command, class_="command", tabindex=0) if command else tag("p", NO_REPLAY, class_="soft")
 
 
+def _footer(score: SubmissionScore) -> Iterator[Markup]:
+    """Explains only what the page shows."""
+    texts = []
+    if any(test.interval for test in score.tests):
+        texts.append(_ABOUT_INTERVALS)
+    if any(test.failed for test in score.tests) or score.warnings():
+        texts.append(_ABOUT_REPLAYS)
+    if texts:
+        yield tag("footer", *(tag("p", text) for text in texts))
+
+
 def _tests_table(part: PartScore) -> Markup:
     rows = []
     conditions = {test.rule.condition for test in part.tests}
@@ -156,7 +181,9 @@ def _tests_table(part: PartScore) -> Markup:
         remarks += [f"This test {test.rule.condition}."] if len(conditions) > 1 else []
         remark = join(tag("p", text, class_="soft") for text in remarks)
         rows.append([join([heading, remark]), verdict_badge(test), passes(test), points(test)])
-    caption = "The share of passing runs of each test, with its 95 % interval."
+    caption = "How many runs of each test have passed."
+    if any(test.interval for test in part.tests):
+        caption += " A bar shows their share, with its 95 % interval."
     if len(conditions) == 1:
         caption += f" A test {conditions.pop()}."
     columns = [Column("test", "test"), Column("", "state"), Column("passes", "odds"), Column("points", "number worth")]
@@ -194,33 +221,47 @@ def _kind(
 ) -> Markup:
     kept = [failure for failure in kind.failures if artefacts.get(failure.job)]
     example = kept[0] if kept else kind.failures[0]
-    command = tag("code", example.replay_command(), class_="command", tabindex=0)
     pieces = [
         tag("p", kind.verdict, class_="verdict"),
         *([tag("p", plain(cost))] if (cost := test.cost_of(example)) else []),
         tag("p", kind.runs if len(kind.failures) == 1 else f"{kind.runs} that break the same rule", class_="soft"),
-        tag("p", NO_REPLAY, class_="soft") if test.rule.is_secret else command,
+        *([tag("p", NO_REPLAY, class_="soft")] if test.rule.is_secret else _replay(example)),
     ]
     if not example.is_recorded and (recorded := recorded_like(example, shown_tests)):
-        report = link(f"The report of {recorded.job.test}", "failures", failure_folder(recorded.job), "report.txt")
+        report = _link_to_report(recorded, artefacts.get(recorded.job, {}))
         pieces.append(tag("p", report, " shows your code for this kind of failure."))
     for place, failure in enumerate(kept):
         files = artefacts[failure.job]
-        pieces.append(_links(failure, files, several=len(kept) > 1))
-        if place == 0 and "report.txt" in files:
+        pieces += _links(failure, files, several=len(kept) > 1)
+        if "report.txt" in files and (place == 0 or _TIMELINE not in files):
             pieces.append(_report(failure, files["report.txt"]))
     return tag("article", *pieces, class_="failure")
 
 
-def _links(failure: Outcome, files: Mapping[str, bytes], *, several: bool) -> Markup:
+def _replay(failure: Outcome) -> Iterator[Markup]:
+    yield tag("code", failure.replay_command(), class_="command", tabindex=0)
+    if rule := earlier_rule(failure.verdict):
+        why = f"This run first violated rule {plain(rule)}. With --ignore-risks, the replay continues past that point."
+        yield tag("p", why, class_="soft")
+
+
+def _link_to_report(run: Outcome, files: Mapping[str, bytes]) -> Markup:
+    """Links to the run's page. If the run has none, links to its test's section, which quotes the report."""
+    label = f"The report of {run.job.test}"
+    if _TIMELINE in files:
+        return link(label, "failures", failure_folder(run.job), _TIMELINE)
+    return link(label, fragment=anchor_of(run.job.part, run.job.test))
+
+
+def _links(failure: Outcome, files: Mapping[str, bytes], *, several: bool) -> Iterator[Markup]:
     folder = ("failures", failure_folder(failure.job))
-    names = sorted(files, key=lambda name: (name not in _LABELS, name == "report.txt", name))
-    which = f"seed {failure.job.seed}: " if several else ""
-    return tag("p", which, join((link(_LABELS.get(name, name), *folder, name) for name in names), ", "))
+    if links := [link(label, *folder, name) for name, label in _PAGES.items() if name in files]:
+        yield tag("p", f"seed {failure.job.seed}: " if several else "", join(links, ", "))
 
 
 def _report(failure: Outcome, content: bytes) -> Markup:
     text, whole = plain_lines(content, MOST_QUOTED)
-    rest = [] if whole else [tag("p", "This report is truncated. The full text is in report.txt.", class_="soft")]
+    note = f"This report is truncated. The full text is in failures/{failure_folder(failure.job)}/report.txt."
+    rest = [] if whole else [tag("p", note, class_="soft")]
     summary = tag("summary", f"Report of seed {failure.job.seed}")
     return tag("details", summary, tag("pre", text, tabindex=0), *rest, open=True)

@@ -1,4 +1,4 @@
-"""A graded report that was recorded in the sandbox equals pytest's, apart from paths and commands."""
+"""A graded report that was recorded in the sandbox equals pytest's, apart from paths, commands and the hash."""
 
 from __future__ import annotations
 
@@ -44,7 +44,8 @@ def without_paths_and_commands(report):
 def assert_is_pytests(name, folder):
     """`test_golden_reports.py` shows that a rebuilt report is the one that pytest saves."""
     graded = graded_files(name, folder)["report.txt"]
-    assert without_paths_and_commands(graded) == without_paths_and_commands(rebuilt(case_of(name)).full())
+    of_pytest = re.sub(r"(?m)^journal {2,}.*\n", "", rebuilt(case_of(name)).full())
+    assert without_paths_and_commands(graded) == without_paths_and_commands(of_pytest)
 
 
 @pytest.mark.parametrize(
@@ -79,4 +80,5 @@ def test_the_graded_pages_equal_those_that_pytest_saves(tmp_path):
     command = re.compile(rf"(pytest|tester replay) [^\"<]*--seed {case.seed}[^\"<]*")
     for page in ("timeline.html", "history.html"):
         of_pytest = with_relative_paths((saved / page).read_text(encoding="utf-8"), tmp_path)
+        of_pytest = re.sub(r"<dt>(journal hash|source)</dt><dd>.*?</dd>", "", of_pytest)
         assert command.sub("", graded[page]) == command.sub("", of_pytest)

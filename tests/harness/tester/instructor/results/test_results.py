@@ -497,7 +497,7 @@ def test_a_report_is_shown_and_cut_when_it_is_endless(tmp_path: Path) -> None:
     store.kept[failed.job] = {"report.txt": b"line\n" * 100_000, "timeline.html": b"<p>"}
     write(store, COURSE, tmp_path)
     page = (tmp_path / "submissions" / "ada" / "report.html").read_text(encoding="utf-8")
-    assert "The full text is in report.txt" in page
+    assert f"The full text is in failures/{failed.job.test}-seed-{failed.job.seed}/report.txt" in page
     assert len(page) < 100_000
 
 
