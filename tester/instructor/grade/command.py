@@ -55,7 +55,7 @@ from tester.instructor.grade.request import GradeRequest
 from tester.instructor.release.drift import drift
 from tester.instructor.results.dry_run import print_submissions
 from tester.instructor.results.results_folder import is_ours, make_private, open_to_its_group
-from tester.instructor.results.terminal_tables import points_table
+from tester.instructor.results.terminal_tables import print_points
 from tester.instructor.results.unrun_work import unrun_causes, unrun_lines
 from tester.instructor.results.write_results import check_place, write
 from tester.instructor.roster.changed_tests import record_tests
@@ -506,7 +506,7 @@ def _show(out: Console, err: Console, store: Store, grading: _Grading, request: 
         content = json.loads((request.out / "class.json").read_text(encoding="utf-8"))
         out.print(json.dumps(content), soft_wrap=True, markup=False, emoji=False)
     else:
-        out.print(points_table(grading.whole, list(points.scores.values())))
+        print_points(out, grading.whole, list(points.scores.values()))
     say(err, f"class page: {request.out / 'index.html'}")
     warn(err, *filter(None, [similar_line(grading.similar, request.out, commands.names(request.parts))]))
     return points
