@@ -20,11 +20,18 @@ from tests.harness.report_reading import flattened
 from tests.harness.solutions import plant_mutant
 
 
+def environment():
+    """Makes a command in another folder use this checkout, whichever copy is installed."""
+    return {**os.environ, "PYTHONPATH": str(ROOT)}
+
+
 @contextlib.contextmanager
 def playing(folder, *arguments):
     """The address of the page. Ctrl-C must end the command well."""
     command = [sys.executable, "-m", "tester", "play", "--no-browser", *map(str, arguments)]
-    with subprocess.Popen(command, cwd=folder, stdout=subprocess.PIPE, text=True, process_group=0) as process:
+    with subprocess.Popen(
+        command, cwd=folder, env=environment(), stdout=subprocess.PIPE, text=True, process_group=0
+    ) as process:
         try:
             yield next(line for line in process.stdout if "http://" in line).split()[-1]
         finally:
@@ -43,7 +50,7 @@ def request(address, order=None, *, path=None, **headers):
 
 def run_pytest(folder, *arguments):
     command = [sys.executable, "-m", "pytest", "-q", "-p", "no:cacheprovider", *map(str, arguments)]
-    return subprocess.run(command, cwd=folder, capture_output=True, text=True, check=False)
+    return subprocess.run(command, cwd=folder, env=environment(), capture_output=True, text=True, check=False)
 
 
 @pytest.mark.weekly
