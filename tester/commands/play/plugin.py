@@ -7,6 +7,7 @@ from typing import Any
 import pytest
 
 from labrpc.errors import UsageError
+from labrpc.virtual.scheduler import BUSY_NS
 from tester.base.shell_words import relative
 from tester.clusters.run import Options, Run
 from tester.commands.play.command import serve
@@ -37,7 +38,11 @@ def pytest_runtestloop(session: pytest.Session) -> None:
     arguments = _arguments(name, run, int(cluster), config)
     title = f"{name}, seed {run.seed}"
     opening = Opening(
-        title, lambda opened: inside_a_test(opened, lambda: test.attempt(opened), int(cluster)), arguments, int(cluster)
+        title,
+        lambda opened: inside_a_test(opened, lambda: test.attempt(opened), int(cluster)),
+        arguments,
+        int(cluster),
+        busy_limit_ns=BUSY_NS,  # a test gives the servers far more work than a user does
     )
     try:
         played = Session(run, opening)

@@ -27,10 +27,11 @@ import msgspec
 
 from labrpc.base.verdict import Verdict
 from labrpc.errors import UsageError
+from labrpc.virtual.scheduler import SPIN_LIMIT_NS
 from tester.base.pages.document import chart_page, source
 from tester.base.pages.markup import filled, join, tag
 from tester.base.shell_words import command_line, relative
-from tester.commands.play.saved_test import Step, save_test
+from tester.commands.play.saved_test import Step, save_test, step
 from tester.commands.play.scenes import SCENES
 from tester.commands.play.session import Session, new_cluster
 from tester.commands.play.view import view_of
@@ -40,9 +41,9 @@ _LONGEST_REQUEST = 10_000
 
 
 class _Order(msgspec.Struct, forbid_unknown_fields=True):
-    do: Literal["look", "act", "advance", "event", "caption", "back", "undo", "reload", "scene", "save"]
+    do: Literal["look", "act", "advance", "event", "caption", "run on", "back", "undo", "reload", "scene", "save"]
     step: Step | None = None
-    seconds: Annotated[float, msgspec.Meta(ge=0, le=3600)] = 0.0
+    seconds: Annotated[float, msgspec.Meta(ge=0)] = 0.0
     name: str = ""
     continues: bool = False
     """Whether this order belongs to the previous one, so that both are undone together."""
@@ -117,6 +118,12 @@ class PlayServer:
                 raise UsageError("the run cannot begin with your current code; correct the code and reload it")
             case "undo":
                 session.undo()
+            case "look":
+                pass
+            case "run on":
+                session.run_on()
+            case "back":
+                return self._go_back(order.seconds)
             case "scene" if order.name:
                 open_scene(session, order.name)
             case "scene":
@@ -129,20 +136,31 @@ class PlayServer:
         return {}
 
     def _move(self, order: _Order) -> dict[str, Any]:
+        """Moves the story forwards. The answer names the setbacks on the way, such as a refused command."""
         session = self._session
+        session.demand_running()
+        known_setbacks = len(session.story.setbacks)
+        answer: dict[str, Any] = {}
         match order.do:
             case "act" if order.step is not None:
                 session.act(order.step)
             case "advance":
-                return {"goes_on": session.advance(min(order.seconds, 10))}
+                answer["goes_on"] = session.advance(min(order.seconds, 10))
             case "event":
                 session.go_to_event()
+            case "caption" if not session.ahead:
+                raise UsageError("no step of a scene is left; to let time pass, use Run or Step")
             case "caption":
                 session.go_to_caption()
-            case "back":
-                discarded = session.go_back(order.seconds)
-                if any(step.name != "wait" for step in discarded):
-                    return {"said": "went back and discarded your later steps; Undo restores them"}
+        if setbacks := session.story.setbacks[known_setbacks:]:
+            answer["error"] = "\n".join(setbacks)
+        return answer
+
+    def _go_back(self, seconds: float) -> dict[str, str]:
+        with self._session.undoable():
+            discarded = self._session.go_back(seconds)
+        if any(each.name != "wait" for each in discarded):
+            return {"said": "went back and discarded your later steps; Undo restores them"}
         return {}
 
     def _reload(self) -> dict[str, str]:
@@ -152,9 +170,14 @@ class PlayServer:
             session.reload()
         except (AssertionError, UsageError) as error:
             return {"error": f"cannot repeat your steps: {Verdict.of(error)}; {remedy}"}
-        if session.verdict is not None:
-            failed_step = f"step {len(session.steps)} of {len(session.all_steps)}"
-            return {"error": f"reloaded your code, which fails at {failed_step}; {remedy}"}
+        if session.has_stopped:
+            verb = "does not pause" if session.is_halted else "fails"
+            last_step = f"step {len(session.steps)} of {len(session.all_steps)}"
+            return {"error": f"reloaded your code, which {verb} at {last_step}; {remedy}"}
+        if session.troubles:
+            return {"error": f"reloaded your code, which has the problem shown above; {remedy}"}
+        if setbacks := session.story.setbacks:
+            return {"error": "\n".join(["reloaded your code, but not every step had an effect:", *setbacks])}
         return {"said": "reloaded your code and repeated your steps"}
 
     def _save(self, name: str) -> str:
@@ -164,6 +187,8 @@ class PlayServer:
                 "cannot save these steps, because the run comes from a test of your own; copy the steps from the list"
             )
         steps, verdict = session.all_steps, str(session.verdict or "")
+        if session.is_halted:  # the judge needs this much time to report the loop
+            steps, verdict = [*steps, step("wait", SPIN_LIMIT_NS / 1e9)], "; ".join(session.troubles)
         path = relative(save_test(self._folder, name, session.opening.arguments, steps, verdict))
         solution = session.run.options.solution
         elsewhere = [] if solution is None or relative(solution) == "." else [f"--solution={relative(solution)}"]

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import contextlib
 import inspect
+import linecache
 from collections import deque
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass, replace
@@ -20,8 +21,9 @@ from tester.clusters.options import forget_compiled_code
 from tester.clusters.run import Run, Stretch
 from tester.commands.play.live_states import LiveStates
 from tester.commands.play.saved_test import Step, step
+from tester.commands.play.troubles import BusyTooLongError, BusyWatch, missing_imports, stuck_threads
 from tester.engine.plays.opening import new_story
-from tester.engine.plays.story import STEPS, TICK_NS, Story
+from tester.engine.plays.story import CHECK_NS, STEPS, TICK_NS, Story
 from tester.trace.journal_reader import Reader
 
 SHOWN_EVENTS = 300
@@ -32,6 +34,9 @@ _RECORDED_NS = 2_000_000_000
 
 _LONGEST_STEP_S = 5.0
 
+_MORE_PATIENCE = 4
+"""Each `run_on` lets the code compute this many times as long."""
+
 
 @dataclass(frozen=True)
 class Opening:
@@ -41,6 +46,7 @@ class Opening:
         arguments: the arguments for `saved_story`; None if the story cannot be saved as a test.
         cluster: the number of the story's cluster in its run.
         script: the steps of a scene. They are pending until the user takes a step by hand.
+        busy_limit_ns: the story halts when a host has computed for this long without a pause.
     """
 
     title: str
@@ -48,6 +54,7 @@ class Opening:
     arguments: dict[str, Any] | None
     cluster: int = 0
     script: Sequence[Step] = ()
+    busy_limit_ns: int = CHECK_NS
 
 
 def new_cluster(title: str, seed: int, servers: int, *, store: bool = False, snapshots: int = 0) -> Opening:
@@ -69,13 +76,15 @@ class _Position(NamedTuple):
 class Session:
     """Plays a story forwards and backwards. Each replay uses a new run with the seed and options of `run`.
 
-    After a verdict, the user must go back before taking another step.
+    Once the story has stopped, the user must go back or reload the code before taking another step.
     """
 
     story: Story
     reader: Reader
     states: LiveStates
     verdict: Verdict | None
+    is_halted: bool
+    """Whether a `BusyWatch` has stopped the story. That is no verdict, because the code may yet come to a pause."""
     has_story: bool
     """False if the last replay has raised an error. Then only `reload` and `all_steps` work."""
     _cut: Step | None
@@ -89,6 +98,7 @@ class Session:
     def start(self, opening: Opening) -> None:
         """Begins a new story, and takes the steps of its script up to the first caption."""
         self.opening = opening
+        self._busy_limit_ns = opening.busy_limit_ns
         self._earlier_positions: list[_Position] = []
         self._go_to(_Position(0, [], list(opening.script), None, follows_script=bool(opening.script)))
         if self.ahead:
@@ -111,19 +121,36 @@ class Session:
         return [*(taken for _, taken in self.steps), *self.unreached]
 
     @property
+    def troubles(self) -> list[str]:
+        """Sentences about what is wrong with the code, apart from the verdict and the simulator's warnings."""
+        assert self.run.code_recorder is not None
+        stuck = stuck_threads(self.story.cluster) if self.verdict is None else []
+        return [*missing_imports(self.run.code_recorder), *stuck]
+
+    @property
     def can_undo(self) -> bool:
         return bool(self._earlier_positions)
 
+    @property
+    def has_stopped(self) -> bool:
+        return self.verdict is not None or self.is_halted
+
     # -------------------------------------------------------------- forwards
+
+    def demand_running(self) -> None:
+        """Raises `UsageError` if the story has stopped."""
+        if self.verdict is not None:
+            raise UsageError("this run has failed, so it cannot continue; go back to an earlier time")
+        if self.is_halted:
+            raise UsageError("time has stopped because your code does not pause; correct the code and reload it")
 
     def act(self, taken: Step) -> None:
         """Takes a step that the user has chosen, and discards the pending steps.
 
         Raises:
-            UsageError: there is no such step, its arguments are wrong, or the story has ended with a verdict.
+            UsageError: there is no such step, its arguments are wrong, or the story has stopped.
         """
-        if self.verdict is not None:
-            raise UsageError("this run has failed, so it cannot continue; go back to an earlier time")
+        self.demand_running()
         try:
             if taken.name not in STEPS:
                 raise TypeError(f"there are {', '.join(STEPS)}")
@@ -139,11 +166,11 @@ class Session:
     def advance(self, seconds: float) -> bool:
         """Advances the story by `seconds`, and takes the pending steps on the way.
 
-        Returns False if a caption or a verdict has stopped it.
+        Returns False if a caption, a verdict or a halt has stopped it.
         """
         end = self.now + round(seconds * 1e9 / TICK_NS) * TICK_NS
         self._finish_cut_step()
-        while self.verdict is None and self.now < end:
+        while not self.has_stopped and self.now < end:
             taken = self.ahead.popleft() if self.ahead else _wait(end - self.now)
             if taken.name == "wait" and (rest := round(taken.args[0] * 1e9) - (end - self.now)) > 0:
                 self.ahead.appendleft(_wait(rest))
@@ -151,12 +178,12 @@ class Session:
             self._take(taken)
             if taken.name == "say":
                 return False
-        return self.verdict is None
+        return not self.has_stopped
 
     def go_to_caption(self) -> None:
         """Takes the pending steps, up to the next caption."""
         self._finish_cut_step()
-        while self.ahead and self.verdict is None:
+        while self.ahead and not self.has_stopped:
             self._take(taken := self.ahead.popleft())
             if taken.name == "say":
                 return
@@ -166,6 +193,17 @@ class Session:
         before, end = self._visible_events, self.now + _LONGEST_STEP_S * 1e9
         while self._visible_events == before and self.now < end and self.advance(0.001):
             pass
+
+    def run_on(self) -> None:
+        """Repeats the steps of a halted story, and lets its code compute for longer than before.
+
+        Raises:
+            UsageError: the story is not halted.
+        """
+        if not self.is_halted:
+            raise UsageError("there is no loop to let run on")
+        self._busy_limit_ns *= _MORE_PATIENCE
+        self._go_to(self._position())
 
     def _finish_cut_step(self) -> None:
         """Completes a step that `go_back` has interrupted. Steps cannot be resumed, so the story is replayed."""
@@ -178,6 +216,8 @@ class Session:
             getattr(self.story, taken.name)(*taken.args, **taken.options)
         except AssertionError as error:
             self.verdict = Verdict.of(error)
+        except BusyTooLongError:
+            self.is_halted = True
         if taken.name == "wait" and self.steps and self.steps[-1][1].name == "wait":
             began, before = self.steps.pop()
             taken = step("wait", round(before.args[0] + taken.args[0], 4))
@@ -209,11 +249,11 @@ class Session:
         Returns the steps that it has discarded.
 
         Raises:
-            UsageError: that time is not in the past.
+            UsageError: that time is not in the past, or nothing has happened since.
         """
         if not 0 <= seconds <= self.now / 1e9 + 1e-4:
             raise UsageError(f"cannot go back to {seconds:g} s; choose 0 to {self.now / 1e9:.4f} s")
-        latest = self.now if self.verdict is None else self.now - 1  # a failed story goes back to before its failure
+        latest = self.now - 1 if self.has_stopped else self.now  # a story goes back to before what has stopped it
         at = min(round(seconds * 1e9), latest) // TICK_NS * TICK_NS
         whole_steps = self.all_steps
         if self._cut is not None:
@@ -230,6 +270,8 @@ class Session:
             elif last.name in ("elect", "fire_timer"):  # all others end within a tick
                 kept.append(step(last.name, *last.args, within=round(taken / 1e9, 4)))
                 cut = last
+        if at == self.now and not later:
+            raise UsageError(f"the run is already at {at / 1e9:.4f} s; select an earlier event, or type its time")
         if self._follows_script:
             self._go_to(_Position(at, kept, [*later, *self.ahead], cut, follows_script=True))
             return []
@@ -247,6 +289,8 @@ class Session:
             AssertionError, UsageError: the story cannot begin, as when its test fails in an earlier cluster.
         """
         forget_compiled_code()
+        linecache.checkcache()  # verdicts quote source lines
+        self._busy_limit_ns = self.opening.busy_limit_ns
         self._go_to(self._position())
 
     def _position(self) -> _Position:
@@ -266,18 +310,20 @@ class Session:
         """The steps taken so far, as pairs of (start time in ns, step)."""
         self.unreached = deque(steps)
         self.verdict = None
+        self.is_halted = False
         self._open.close()
         stretch = Stretch(self.opening.cluster, max(0, until - _RECORDED_NS))
         self.run.discard()
         self.run = Run(self.run.seed, self._options, plan=replace(self._plan, records_code=stretch))
         self.story = self._open.enter_context(self.opening.begin(self.run))
+        self.story.check = BusyWatch(self.story.cluster, self._busy_limit_ns).check
         self.reader, self._visible_events = Reader(), 0
         self.states = LiveStates(self.run.code_recorder, self.reader)
         journal = self.story.cluster.journal
         for event in journal:
             self._read(event)
         journal.subscribe(self._read, journal.kinds, first=True)
-        while self.unreached and self.verdict is None:
+        while self.unreached and not self.has_stopped:
             self._take(self.unreached[0])
             self.unreached.popleft()  # only now, because the step may raise
         self.has_story = True

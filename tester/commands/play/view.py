@@ -41,14 +41,17 @@ def view_of(session: Session) -> dict[str, Any]:
         "cause": cause_of(PageCause.of(causes), verdict, recorder.recording),
         "code": code_of(_recent(recorder.recording, trace), run["hosts"]),
     }
-    coordinator = cluster.coordinator
+    warnings = [text for text in cluster.coordinator.warnings if text not in story.setbacks]
     last_bars = {server: bars[-1] for server, bars in role_bars(trace).items()}
     return {
         "run": run,
         "title": session.opening.title,
         "now": now,
         "verdict": verdict.text if verdict else "",
-        "clues": [*(clue.text for clue in causes.clues), *coordinator.warnings[-3:]],
+        "clues": [*(clue.text for clue in causes.clues), *dict.fromkeys(warnings)],
+        "troubles": session.troubles,
+        "is_halted": session.is_halted,
+        "setbacks": story.setbacks,
         "caption": story.caption,
         "has_slow_timers": story.has_slow_timers,
         "ahead": len(session.ahead),
@@ -81,6 +84,7 @@ def _flights(session: Session, trace: RunTrace) -> list[dict[str, Any]]:
         request = trace.messages.get(flight.rpc.message) if flight.is_reply else None
         found.append(
             {
+                "message": flight.message,
                 "kind": kind,
                 "source": _argument(source),
                 "to": _argument(target),

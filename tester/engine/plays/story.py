@@ -59,6 +59,9 @@ TICK_NS = 100_000
 A step that gives a server work to do takes one tick.
 """
 
+CHECK_NS = 2_000_000
+"""`Story.check` is called at each multiple of this time, however the steps divide the time."""
+
 _LEASE_STEP_S, _MOST_LEASE_STEPS = 0.01, 100
 _MOST_CLERKS = 8
 
@@ -85,6 +88,10 @@ class Story:
         self._coordinator, self._clock = cluster.coordinator, cluster.coordinator.clock
         self.caption = ""
         self.is_by_hand = self.has_slow_timers = False
+        self.setbacks: list[str] = []
+        """A sentence for each step that was left out, that a server refused, or that had no effect."""
+        self.check: Callable[[], None] | None = None
+        """Is called regularly while time passes. Its exception ends the current step."""
         self._idle: list[Clerk] = []
         self._clerks = 0
         self._side_numbers: list[int] = []
@@ -105,6 +112,12 @@ class Story:
         self._run_until(self._clock.now + round(seconds * 1e9 / TICK_NS) * TICK_NS)
 
     def _run_until(self, due: int) -> None:
+        while self.check is not None and (next_check := (self._clock.now // CHECK_NS + 1) * CHECK_NS) <= due:
+            self._run_events(next_check)
+            self.check()
+        self._run_events(due)
+
+    def _run_events(self, due: int) -> None:
         """Runs all events up to and including the time `due`, in ns. So two short waits equal one long wait."""
         self._coordinator.sleep_ns(max(0, due - self._clock.now))
         while self._clock.queue and self._clock.queue[0][0] <= self._clock.now:
@@ -128,8 +141,15 @@ class Story:
         """
         if (name := self._running(server, "fire a timer of")) is None:
             return
+        end = self._clock.now + round(within * 1e9)
+        has_sent = self._fire_timers(name, end)
+        if not has_sent and self._clock.now < end:  # at `end`, some of its timers may not have fired
+            self._note_setback(f"{host_title(name)} sent no request when its clock was moved ahead")
+
+    def _fire_timers(self, name: str, end: int) -> bool:
+        """Fires timers until the time `end`, in ns, or until the server sends a request. Returns whether it did."""
         self._take_over(upsets_timers=True)
-        sent, end = self._requests.setdefault(name, []), self._clock.now + round(within * 1e9)
+        sent = self._requests.setdefault(name, [])
         before = len(sent)
         fire_timers(
             self.cluster,
@@ -138,6 +158,7 @@ class Story:
             lambda ns: self._run_until(min(self._clock.now + ns, end)),
         )
         self._run_until(-(-self._clock.now // TICK_NS) * TICK_NS)
+        return len(sent) > before
 
     def elect(self, server: Host, *, within: float = 10.0) -> None:
         """Makes `server` the leader.
@@ -153,7 +174,7 @@ class Story:
             if self._clock.now >= end:
                 return self._leave_out(f"{host_title(name)} was not elected within {within:g} s")
             if self._clock.now >= fire_at:
-                self.fire_timer(name, within=min(0.01, (end - self._clock.now) / 1e9))
+                self._fire_timers(name, min(self._clock.now + 100 * TICK_NS, end))
                 fire_at = self._clock.now + 8 * self.cluster.network.latency_ns + 50 * TICK_NS
                 continue
             for flight in self.in_flight.all():
@@ -202,11 +223,21 @@ class Story:
         if not isinstance(self.cluster, RaftCluster) or isinstance(self.cluster, WithClerks):
             raise UsageError("these servers do not accept `submit`; for a key/value store, use `put` and `get`")
         if (name := self._running(server, "give a command to")) is not None:
-            handle = self.cluster.server(name)
-            if isinstance(self.cluster, RSMCluster):
-                self._spawn(handle.submit_surely, command if command in ("inc", "null") else "inc")
-            else:
-                self._spawn(handle.start_surely, command)
+            self._spawn(self._submit_to_counter if isinstance(self.cluster, RSMCluster) else self._start, name, command)
+
+    def _start(self, name: str, command: str) -> None:
+        result = self.cluster.server(name).start_surely(command)
+        if result is None:  # it has crashed
+            return
+        _, _, is_leader = result
+        if not is_leader:
+            self._note_setback(f"{host_title(name)} refused {command!r}: its start() says that it is not the leader")
+
+    def _submit_to_counter(self, name: str, command: str) -> None:
+        request = command if command in ("inc", "null") else "inc"
+        result = self.cluster.server(name).submit_surely(request)
+        if result is not None and result[0] != "OK":
+            self._note_setback(f"{host_title(name)} refused {request!r}: its submit() returned {result[0]}")
 
     def put(self, key: str, value: str) -> None:
         """Makes a clerk read the version of `key`, and put `value` at that version. Does not wait for the result."""
@@ -270,6 +301,8 @@ class Story:
         if self._coordinator.is_paused(name := self._name(server)):
             self._take_over()
             self.cluster.network.resume(name)
+        else:
+            self._leave_out(f"cannot resume {host_title(name)}, which is not paused")
 
     def partition(self, *sides: Sequence[Host]) -> None:
         """Splits the network so that servers reach only their own side. Servers not in `sides` form one more side."""
@@ -345,4 +378,10 @@ class Story:
         return None
 
     def _leave_out(self, why: str) -> None:
-        self._coordinator.warnings.append(f"a step at {self.cluster.now:.4f} s is left out: {why}")
+        text = f"a step at {self.cluster.now:.4f} s is left out: {why}"
+        self._coordinator.warnings.append(text)
+        self.setbacks.append(text)
+
+    def _note_setback(self, what: str) -> None:
+        """Notes the outcome of a step that was taken. That is no warning, since a story may be about a refusal."""
+        self.setbacks.append(f"at {self.cluster.now:.4f} s, {what}")

@@ -84,7 +84,9 @@ def test_a_step_that_does_not_apply_is_left_out_with_a_warning(play):
     story.restart(0)
     story.pause(1)
     story.submit(1, "a")
-    assert len(story.cluster.coordinator.warnings) == 3
+    story.resume(0)
+    assert len(story.cluster.coordinator.warnings) == 4
+    assert story.setbacks == story.cluster.coordinator.warnings
 
 
 @pytest.mark.slow
