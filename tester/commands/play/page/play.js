@@ -6,31 +6,74 @@ const TICK = 1e5; // ns; the story can stop only at multiples of this
 const PLACES_IN_VIEW = 50;
 
 let now = null; // the latest view
-let isRunning = false;
+let currentRun = null; // stands for the latest press of Run, until time stops
 let turn = Promise.resolve(); // requests are sent one after the other
-let waiting = 0;
+let waiting = 0; // all orders without an answer
+let waitingActions = 0; // those that are not frames of Run
+let released = Promise.resolve(); // is pending while a button is held down
 
-/** Sends an order. If `order` is a function, it makes the order once all earlier ones are answered. */
-function ask(order) {
-  document.body.setAttribute("aria-busy", String(++waiting > 0));
+// Each action is queued, and either takes effect or is answered with the reason why it does not. The page itself
+// ignores no click: its view may be out of date, so a button that looks disabled still asks the server.
+
+/**
+ * Queues an action of the user. If `order` is a function, it makes the order once all earlier ones are answered, and
+ * throws if the action has become impossible.
+ */
+async function ask(order) {
+  if (!waitingActions) element("said").replaceChildren(); // the user has had a chance to see these answers
+  waitingActions++;
+  await enqueue(order);
+  waitingActions--;
+  showWaiting();
+}
+
+/** Returns the answer to `order`. The promise is never rejected, since that would cancel all later orders. */
+function enqueue(order) {
+  waiting++;
+  showWaiting();
   turn = turn.then(() => send(typeof order === "function" ? order() : order))
-    .finally(() => document.body.setAttribute("aria-busy", String(--waiting > 0)));
+    .catch((error) => ({ error: error.message }))
+    .then((answer) => {
+      if (answer.error) element("said").append(node("p", answer.error, "bad"));
+      if (answer.said) element("said").append(node("p", answer.said));
+      waiting--;
+      showWaiting();
+      return answer;
+    });
   return turn;
 }
 
 async function send(order) {
-  let answer;
-  try {
-    const response = await fetch(location.pathname, { method: "POST", body: JSON.stringify(order) });
-    answer = await response.json();
-  } catch {
-    answer = { error: "tester play does not answer; start it again, and open the address that it prints" };
+  const response = await fetch(location.pathname, { method: "POST", body: JSON.stringify(order) }).catch(() => null);
+  if (!response || response.status === 403) {
+    throw new Error("tester play does not answer; start it again, and open the address that it prints");
   }
-  element("said").textContent = answer.error ?? answer.said ?? "";
-  element("said").className = answer.error ? "bad" : "";
+  if (!response.ok) throw new Error(`tester play has refused this action: ${response.statusText}`);
+  const answer = await response.json();
+  await released;
   if (answer.view) showView(answer.view, order.do);
   return answer;
 }
+
+function showWaiting() {
+  document.body.setAttribute("aria-busy", String(waiting > 0));
+  element("waiting").textContent = waitingActions > 1 ? `working on ${waitingActions} actions…` : "working…";
+}
+
+// A browser drops a click if its button is moved or replaced between the press and the release.
+document.addEventListener("pointerdown", (event) => {
+  if (event.button !== 0 || !event.target.closest("button")) return;
+  released = new Promise((resolve) => {
+    const listening = new AbortController();
+    const release = () => {
+      listening.abort();
+      setTimeout(resolve); // after the click
+    };
+    for (const type of ["pointerup", "pointercancel", "contextmenu"]) {
+      window.addEventListener(type, release, { signal: listening.signal });
+    }
+  });
+});
 
 const stepOrder = (name, args = [], options = {}) => ({ do: "act", step: { name, args, options } });
 const act = (...step) => ask(stepOrder(...step));
@@ -41,24 +84,30 @@ function showView(next, done) {
   const [from, to] = now?.verdict && view.knots ? [0, PLACES_IN_VIEW] : placesInView();
   const isNew = !now || done === "scene";
   const isAll = view.from <= view.span[0] + 1 && view.to >= view.span[1] - 1;
+  const hasStopped = Boolean(next.verdict) || next.is_halted;
   now = next;
   Object.assign(state, { cursor: next.now, event: -1, kept: null, hovered: null, byEvents: state.byEvents ?? true });
   hideTip();
   document.querySelector("h1").textContent = document.title = next.title;
   element("verdict").textContent = next.verdict;
   element("clues").replaceChildren(...next.clues.map((clue) => node("p", clue)));
+  element("troubles").replaceChildren(...next.troubles.map((trouble) => node("p", trouble)));
+  element("halt").hidden = !next.is_halted;
   element("caption").textContent = next.caption;
   element("narration").hidden = !next.caption && !next.ahead;
-  element("next").hidden = !next.ahead || Boolean(next.verdict);
-  showInstant();
-  element("undo").disabled = !next.can_undo;
+  element("next").hidden = !next.ahead || hasStopped;
+  if (isInstantTyped) instantCursor = state.cursor;
+  else showInstant();
+  element("undo").ariaDisabled = !next.can_undo;
+  element("setbacks").textContent = next.setbacks.join("\n");
   element("steps").textContent = next.steps.join("\n");
   element("slow").setAttribute("aria-pressed", String(next.has_slow_timers));
   for (const id of ["key", "put", "get"]) element(id).hidden = next.work !== "store";
   element("command").hidden = !next.work;
-  for (const id of ["run", "step", "leap"]) element(id).disabled = Boolean(next.verdict);
+  for (const id of ["run", "step", "leap"]) element(id).ariaDisabled = hasStopped;
   if (isNew && next.caption) setLarge(true);
-  refill(element("servers"), next.servers, serverRow);
+  refill(element("servers"), next.servers.map(({ name, title }) => ({ name, title })), serverRow);
+  next.servers.forEach((server, nth) => element("servers").children[nth].show(server));
   refill(element("flights"), next.flights, flightItem);
   showRun(next.run);
   if (next.verdict) return; // the timeline shows its cause
@@ -67,16 +116,18 @@ function showView(next, done) {
 }
 
 let instantCursor = null; // the cursor that the field of "Go back to" has last followed
+let isInstantTyped = false; // an answer must not overwrite a time that the user is about to go back to
 
 /** Rounds down, so that going back to an event stops before it. */
 function showInstant() {
   instantCursor = state.cursor;
+  isInstantTyped = false;
   element("instant").value = seconds(Math.floor(state.cursor / TICK) * TICK, TICK);
 }
 
-/** Gives `parent` a child for each row. Unchanged children stay, so that a click on one is not lost. */
+/** Gives `parent` a child for each row. Unchanged children stay, so that they keep the keyboard's focus. */
 function refill(parent, rows, make) {
-  const keys = rows.map((row) => JSON.stringify([row, now.work, sideCount()]));
+  const keys = rows.map((row) => JSON.stringify(row));
   const stays = new Map([...parent.children].map((child) => [child.dataset.key, child]));
   const children = rows.map((row, nth) => stays.get(keys[nth]) ?? make(row));
   children.forEach((child, nth) => { child.dataset.key = keys[nth]; });
@@ -88,25 +139,34 @@ const button = (text, onclick, more = {}) => Object.assign(node("button", text),
 
 const sideCount = () => Math.max(USUAL_SIDES, ...now.servers.map(({ side }) => side + 1));
 
-function serverRow({ name, title, role, term, is_up: isUp, is_paused: isPaused, side }) {
-  const idle = { disabled: !isUp || isPaused };
-  const letters = SIDES.slice(0, sideCount()).map((letter, number) => new Option(letter, number, false, number === side));
-  const sides = Object.assign(around("select", ...letters), { title: "its side of a partition" });
-  sides.ariaLabel = `side of server ${name}`;
+/** Returns a server's row. Its method `show` updates it in place, so that an open menu stays open while time runs. */
+function serverRow({ name, title }) {
+  const chip = node("span");
+  const timer = button("timer", () => act("fire_timer", [name]), { title: "its next timer fires now" });
+  const submit = button("submit", () => act("submit", [name, nextCommand()]));
+  // These two do what their label says at the time of the click.
+  const crash = button("crash", () => act(crash.textContent, [name]));
+  const pause = button("pause", () => act(pause.textContent, [name]));
+  const sides = Object.assign(node("select"), { title: "its side of a partition", ariaLabel: `side of server ${name}` });
   sides.onchange = () => {
     const chosenSide = Number(sides.value);
-    sides.value = side; // until the answer confirms the choice
     ask(() => partitionOrder(name, chosenSide));
   };
-  const buttons = [
-    button("timer", () => act("fire_timer", [name]), { ...idle, title: "its next timer fires now" }),
-    ...(now.work === "raft" ? [button("submit", () => act("submit", [name, nextCommand()]), idle)] : []),
-    button(isUp ? "crash" : "restart", () => act(isUp ? "crash" : "restart", [name])),
-    button(isPaused ? "resume" : "pause", () => act(isPaused ? "resume" : "pause", [name]), { disabled: !isUp }),
-  ];
-  const chip = node("span", isUp ? (role ? `${role}${term ?? ""}` : "up") : "-", `chip chip-${isUp ? role : "down"}`);
-  const row = around("tr", node("td", title), around("td", chip), around("td", ...buttons, sides));
+  const row = around("tr", node("td", title), around("td", chip), around("td", timer, submit, crash, pause, sides));
   row.dataset.server = name;
+  row.show = ({ role, term, is_up: isUp, is_paused: isPaused, side }) => {
+    chip.textContent = isUp ? (role ? `${role}${term ?? ""}` : "up") : "-";
+    chip.className = `chip chip-${isUp ? role : "down"}`;
+    timer.ariaDisabled = submit.ariaDisabled = !isUp || isPaused;
+    submit.hidden = now.work !== "raft";
+    crash.textContent = isUp ? "crash" : "restart";
+    pause.textContent = isPaused ? "resume" : "pause";
+    pause.ariaDisabled = !isUp;
+    if (sides.length !== sideCount()) {
+      sides.replaceChildren(...SIDES.slice(0, sideCount()).map((letter, number) => new Option(letter, number)));
+    }
+    if (sides.selectedIndex !== side) sides.selectedIndex = side;
+  };
   return row;
 }
 
@@ -125,13 +185,25 @@ function nextCommand() {
   return value;
 }
 
-function flightItem({ kind, source, to, nth, label, is_held: isHeld, may_double: mayDouble }) {
-  const does = (name, disabled = false) =>
-    button(name, () => act(name, [kind, source], nth ? { to, nth } : { to }), { disabled });
+function flightItem(flight) {
+  const { kind, source, to, label, is_held: isHeld, may_double: mayDouble } = flight;
+  const does = (name, ariaDisabled = false) => button(name, () => ask(() => flightOrder(name, flight)), { ariaDisabled });
   const text = Object.assign(node("span", `${source} → ${to}  ${label}`), { title: `${kind}: ${label}` });
   const item = around("li", text, does("hold", isHeld), does("deliver"), does("drop"), does("double", !mayDouble));
   item.classList.toggle("held", isHeld);
   return item;
+}
+
+/** Returns the order for the message that was clicked. Steps count messages, and earlier actions may have changed that. */
+function flightOrder(name, clicked) {
+  const identity = ({ message, kind, source, to }) => JSON.stringify([message, kind, source, to]);
+  const copies = now.flights.filter((each) => identity(each) === identity(clicked));
+  const flight = copies.find((copy) => copy.is_held === clicked.is_held) ?? copies[0];
+  const message = `the message ${clicked.source} → ${clicked.to} ${clicked.label}`;
+  if (!flight) throw new Error(`cannot ${name} ${message}, which is no longer in flight`);
+  if (name === "hold" && flight.is_held) throw new Error(`${message} is already held`);
+  const { kind, source, to, nth } = flight;
+  return stepOrder(name, [kind, source], nth ? { to, nth } : { to });
 }
 
 function setLarge(isLarge) {
@@ -142,20 +214,20 @@ function setLarge(isLarge) {
 // -------------------------------------------------------------- time
 
 function setRunning(goes) {
-  isRunning = goes;
+  currentRun = goes ? {} : null;
   element("run").textContent = goes ? "Pause" : "▶ Run";
 }
 
 async function run() {
-  setRunning(!isRunning);
+  setRunning(!currentRun);
   const FRAME = 80; // ms
-  for (let continues = false; isRunning && !run.isBusy; continues = true) {
-    run.isBusy = true;
+  const thisRun = currentRun;
+  if (thisRun && !waitingActions) element("said").replaceChildren();
+  for (let continues = false; thisRun && thisRun === currentRun; continues = true) {
     const frame = new Promise((resolve) => setTimeout(resolve, FRAME));
-    const answer = await ask({ do: "advance", seconds: (FRAME / 1000) * element("speed").value, continues });
-    if (!answer.goes_on) setRunning(false);
+    const answer = await enqueue({ do: "advance", seconds: (FRAME / 1000) * element("speed").value, continues });
+    if (!answer.goes_on && thisRun === currentRun) setRunning(false);
     await frame;
-    run.isBusy = false;
   }
 }
 
@@ -171,24 +243,20 @@ const CLICKS = {
   next: paused({ do: "caption" }),
   undo: paused({ do: "undo" }),
   reload: paused({ do: "reload" }),
+  "run-on": paused({ do: "run on" }),
   large: () => setLarge(!document.body.classList.contains("large")) || ask({ do: "look" }),
   put: () => act("put", [element("key").value, nextCommand()]),
   get: () => act("get", [element("key").value]),
   heal: () => act("heal"),
-  slow: () => act("slow_timers", now.has_slow_timers ? [false] : []),
+  slow: () => ask(() => stepOrder("slow_timers", now.has_slow_timers ? [false] : [])),
 };
 for (const [id, action] of Object.entries(CLICKS)) element(id).addEventListener("click", action);
 
-// The first click may turn "crash" into "restart", or move another message's "drop" under the pointer. Only the
-// buttons that let time pass are meant to be clicked in quick succession.
-document.addEventListener("click", (event) => {
-  if (event.detail < 2 || !event.target.closest(":is(#transport, #narration, #hands) button:not(#step, #leap)")) return;
-  event.preventDefault();
-  event.stopPropagation();
-}, { capture: true });
-
 const FORMS = {
-  past: paused(() => ({ do: "back", seconds: Number(element("instant").value) })),
+  past: paused(() => {
+    isInstantTyped = false;
+    return { do: "back", seconds: Number(element("instant").value) };
+  }),
   saving: paused(() => ({ do: "save", name: element("test-name").value })),
   work: () => {},
 };
@@ -199,12 +267,14 @@ for (const [id, action] of Object.entries(FORMS)) {
   });
 }
 
+element("instant").addEventListener("input", () => { isInstantTyped = true; });
 element("scene").addEventListener("change", ({ target }) => {
   const name = target.value;
   target.value = "?";
   target.blur();
   setRunning(false);
-  if (!now?.can_undo || confirm("Start over and discard all your steps?")) ask({ do: "scene", name });
+  const hasSteps = now?.can_undo || waiting > 0;
+  if (!hasSteps || confirm("Start over and discard all your steps?")) ask({ do: "scene", name });
 });
 // These run after the timeline's own listeners, any of which may have moved the cursor.
 for (const type of ["click", "keydown"]) {
@@ -220,6 +290,9 @@ document.addEventListener("keydown", (event) => {
   element(id).click();
 });
 
+document.querySelector("h1").after(element("waiting"));
+document.querySelector("main").prepend(element("notes"));
+element("narration").after(element("outcome"));
 element("panel").prepend(element("hands"));
 keepInAddress("speed", () => element("speed").value, (text) => {
   for (const option of element("speed").options) if (option.value === text) option.selected = true;
