@@ -119,6 +119,9 @@ class SubjectCode:
         anchor = writes[-1] if writes else maker if maker in steps else steps[-1]
         assert anchor is not None
         self.events[anchor] = exchange.order
+        # Of a loop, the turn that led to the anchor says more than the last one.
+        leading = {step.code for step in steps if step.position <= anchor.position}
+        steps = [step for step in steps if step.position <= anchor.position or step.code not in leading]
         deciding_steps = (step for step in steps if not step.only_tests_a_type)
         telling = {step.code: step for step in deciding_steps if is_informative(step) or _makes_a_value(step)}
         return [Lead([anchor, *telling.values()], is_whole=True)]
