@@ -48,9 +48,11 @@ class File(Subject):
         """For each worker, what it has done since its last request to the coordinator."""
         self._versions: dict[str, list[_Version]] = defaultdict(list)
         self._read_the_storage()
+        self._readers = [task for task in (*self._tasks, *self._open_tasks.values()) if task.reads]
         self._name = name or self._poorest_output()
         self._lineage = self._versions[self._name][-_MOST_VERSIONS:]
-        self._input = self._likeliest_input(self._lineage[-1].task) if self._lineage else None
+        self._late = self._late_for(self._reducer())
+        self._input = self._likeliest_input(self._lineage[-1].task) if self._lineage and not self._late else None
         if self._input is not None:
             self._lineage[:0] = self._before(self._input)[-_MOST_VERSIONS:]
         self._stand_in = None if self._lineage else self._lost_task() or self._likeliest_task()
@@ -72,10 +74,34 @@ class File(Subject):
                     self._open_tasks[exchange.sender] = _Task(exchange)
 
     def _poorest_output(self) -> str:
-        """If keys are missing, returns the output whose task has read the fewest files. Among equals, the last wins."""
+        """If keys are missing, returns an output whose task began too early, or else one that has the fewest inputs."""
+
+        def poverty(output: _Version) -> tuple[bool, int, int]:
+            return self._late_for(output.task) is not None, -len(output.task.reads), output.requests[-1].order
+
         outputs = [versions[-1] for name, versions in self._versions.items() if name.startswith("out-") and versions]
-        outputs.sort(key=lambda output: (-len(output.task.reads), output.requests[-1].order))
-        return outputs[-1].name if outputs else ""
+        return max(outputs, key=poverty).name if outputs else ""
+
+    def _reducer(self) -> _Task | None:
+        """Returns the task that has written the file if that is an output, and otherwise one that has read it."""
+        if self._lineage and self._name.startswith("out-"):
+            return self._lineage[-1].task
+        return next((task for task in self._readers if self._name in (read.request.body for read in task.reads)), None)
+
+    def _late_for(self, reducer: _Task | None) -> _Task | None:
+        """Returns a map task that no worker had ended when the coordinator handed out `reducer`."""
+        if reducer is None or (assignment := reducer.assignment) is None:
+            return None
+        # A report counts even without an answer, because the coordinator may hold that back until it has work.
+        requests = (each.request for each in self.case.exchanges if each.request.target == "coordinator")
+        last_reports = {request.source: request.order for request in requests if request.order < assignment.order}
+        map_by_read = {task.reads[0]: task for task in self._readers if self._is_of_the_jobs_input(task.reads[0])}
+        ended_inputs = {read.request.body for read in map_by_read if read.order < last_reports.get(read.sender, 0)}
+        return next((task for read, task in map_by_read.items() if read.request.body not in ended_inputs), None)
+
+    def _is_of_the_jobs_input(self, read: Exchange) -> bool:
+        """Whether `read` has found a file that no worker has written."""
+        return read.reply is not None and read.reply.body is not None and not self._versions.get(read.request.body)
 
     def _before(self, read: Exchange) -> list[_Version]:
         return [version for version in self._versions[read.request.body] if version.requests[-1].order < read.order]
@@ -105,6 +131,8 @@ class File(Subject):
         return max(reversed(reported), key=lambda task: likeness[task], default=None)
 
     def touches(self, exchange: Exchange) -> bool:
+        if self._late is not None and exchange in (self._late.assignment, self._late.report):
+            return True
         if self._stand_in is not None:
             return exchange in (self._stand_in.assignment, self._stand_in.report)
         is_a_step = any(exchange in (version.task.assignment, version.requests[-1]) for version in self._lineage)
@@ -123,7 +151,7 @@ class File(Subject):
         """The coordinator's last answer matters only if the file was not ready, because it let the worker go on."""
         if self._lineage and self._lineage[-1].task.report is not None:
             # Keys are missing if the coordinator hands out a reduce task before all of its input is there.
-            return self._lineage[-1].task.assignment if self.case.verdict.breaks(ALL_KEYS) else None
+            return self._lineage[-1].task.assignment if self._late or self.case.verdict.breaks(ALL_KEYS) else None
         answers = [each for each in self.case.exchanges if each.request.target == "coordinator" and each.reply]
         own_answers = [each for each in answers if each.sender in self.case.verdict.hosts[-1:]]
         return next(reversed(own_answers or answers), None)

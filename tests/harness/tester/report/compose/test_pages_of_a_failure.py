@@ -170,6 +170,21 @@ def test_stepping_goes_on_when_the_selected_lane_is_hidden(show, failure):
     assert page.locator("#events .here b").inner_text() == guilty_server
 
 
+@pytest.mark.parametrize(
+    ("mutant", "late_task", "reduce_task"),
+    [
+        ("reduce-before-maps-end", "MAP, number=2", "REDUCE, number=0"),
+        ("empty-queue-ends-the-phase", "'chorus.txt'", "task=(0,)"),
+        ("reports-counted", "MAP, number=1", "REDUCE, number=0"),
+    ],
+)
+def test_the_map_task_that_was_still_running_is_shown(show, mutant, late_task, reduce_task):
+    labels = show("timeline.html", mutant).locator("#diagram .label").all_text_contents()
+
+    assignments = [task for label in labels for task in (late_task, reduce_task) if "ask()" in label and task in label]
+    assert assignments == [late_task, reduce_task]
+
+
 _TIMELINE = """() => [
     [...document.querySelectorAll(":is(#toolbar, main) [aria-pressed=true]")].map((it) => it.textContent),
     [...document.querySelectorAll("#lane-list input")].map((it) => it.checked),
