@@ -33,11 +33,12 @@ function showChart() {
   draw();
 }
 
-/** Shows the story from its beginning, or from as early as leaves the failure in view. */
+/** Shows the story from as early as leaves the failure in view. If its rows do not all fit, the blamed one wins. */
 function openStory() {
   showStory();
   markCall(chosenCall);
-  scrollToRow(storyView.querySelector("li.failure"));
+  storyView.querySelectorAll("li.failure").forEach(scrollToRow);
+  scrollToRow(storyView.querySelector(`li.failure:has([data-at="${data.verdict_at}"])`));
 }
 
 /** Scrolls only the diagram, because on a phone `scrollIntoView` would move the verdict out of the window. */

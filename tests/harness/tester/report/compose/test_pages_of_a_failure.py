@@ -33,10 +33,10 @@ GET_FROM_THE_STORE = """        if self.rsm.raft.get_state()[1]:
 
 @pytest.fixture(scope="module")
 def failure(tmp_path_factory):
-    """Returns the folder with the pages of a mutant's failure, and its report."""
+    """Returns the folder with the pages of a mutant's failure, and its report. A `test` runs with seed 1."""
 
     @functools.cache
-    def of(mutant):
+    def of(mutant, test=""):
         folder = tmp_path_factory.mktemp("failure")
         if mutant == STALE_GET:
             file = "kvraft/replicated_server.py"
@@ -44,7 +44,7 @@ def failure(tmp_path_factory):
             test, seed = "test_old_leader", 1
         else:
             solution = plant_mutant(mutant, folder / "code")
-            test, seed = CATCHES[mutant]
+            test, seed = (test, 1) if test else CATCHES[mutant]
         with attempt(graded_test(test), Run(seed, Options(solution=solution))) as made:
             evidence = Evidence(made.run, made.error, test, recorder=second_run(made).recorder)
             report = Report.of(evidence)
@@ -59,8 +59,8 @@ def show(open_in_browser, failure, tmp_path):
     (tmp_path / "empty.html").touch()
     open_in_browser(tmp_path / "empty.html").set_viewport_size(LAPTOP)
 
-    def open_page(name, mutant=STALE_GET):
-        page = open_in_browser(failure(mutant)[0] / name)
+    def open_page(name, *run):
+        page = open_in_browser(failure(*run or [STALE_GET])[0] / name)
         page.locator("html[data-ready]").wait_for()
         return page
 
@@ -183,6 +183,13 @@ def test_the_map_task_that_was_still_running_is_shown(show, mutant, late_task, r
 
     assignments = [task for label in labels for task in (late_task, reduce_task) if "ask()" in label and task in label]
     assert assignments == [late_task, reduce_task]
+
+
+def test_of_several_results_that_may_be_wrong_the_blamed_one_is_in_view(show):
+    page = show("timeline.html", "get-ignores-locks", "test_groups_restart_in_a_commit")
+
+    assert "commit(" in page.locator("li.failure").first.inner_text()
+    assert is_uncovered(page, "li.failure:has-text('get(')")
 
 
 _TIMELINE = """() => [
