@@ -50,6 +50,12 @@ function toggleAxis() {
   show(view.from, view.to);
 }
 
+/** Unlike the opening of the page, the reader's request overrides hidden lanes. */
+function goToVerdict() {
+  goToLanes(...guiltyHosts);
+  showVerdict();
+}
+
 /** Shows the verdict and the marks. Without marks, it shows the last events before the verdict. */
 function showVerdict() {
   if (data.verdict_at === null) return fit();

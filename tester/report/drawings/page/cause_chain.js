@@ -25,7 +25,7 @@ function goToStop(stop) {
   document.body.classList.remove("no-insides");
   moveCursor(stop.at ?? state.cursor);
   const mark = marks.find((other) => other.links.includes(stop));
-  keepInView(state.lane, ...(mark ? hostsOf(mark) : []));
+  goToLanes(state.lane, ...(mark ? hostsOf(mark) : []));
   reveal(mark?.at ?? state.cursor);
   if (!cause.chain.includes(stop)) element("code-section").scrollIntoView({ block: "nearest" });
 }

@@ -117,7 +117,7 @@ function goTo(event) {
   state.hovered = state.field = null;
   const span = { message: [messages.sent, messages.end], interval: [intervals.start, intervals.end] }[thing.type];
   const length = span ? span[1][thing.row] - span[0][thing.row] : 0;
-  keepInView(events.host[event]);
+  goToLanes(events.host[event]);
   reveal(state.cursor, null, length);
   showPanel();
   requestAnimationFrame(() => requestAnimationFrame(() => state.event === event && showKept())); // after it is drawn
@@ -126,7 +126,6 @@ function goTo(event) {
 /** Goes to the call of the operation that is blamed, if there is one. */
 function showCulprit() {
   if (culprit === null) return;
-  showLane(calls.host[culprit]);
   goTo(events.type.findIndex((type, event) => type === CALLED && events.row[event] === culprit));
 }
 

@@ -85,7 +85,7 @@ function toggleInsides() {
 
 const KEYS = {
   w: fit,
-  v: () => showVerdict(),
+  v: () => goToVerdict(),
   c: () => showCulprit(),
   ArrowLeft: (event) => (event.shiftKey ? move(-(width - gutter) / 5) : nudge(-1)),
   ArrowRight: (event) => (event.shiftKey ? move((width - gutter) / 5) : nudge(1)),
@@ -125,7 +125,7 @@ onClicks({
   "show-story": showStory,
   "show-chart": showChart,
   "insides-toggle": toggleInsides,
-  "go-verdict": showVerdict,
+  "go-verdict": goToVerdict,
   "go-culprit": showCulprit,
   theme: toggleTheme,
   "panel-toggle": togglePanel,

@@ -115,7 +115,7 @@ function printedItems() {
     item.addEventListener("click", () => {
       state.kept = thing;
       moveCursor(time);
-      keepInView(thing.host);
+      goToLanes(thing.host);
       reveal(state.cursor);
     });
     return item;
@@ -151,8 +151,7 @@ function fillPanel() {
 
 /** Selects a host's lane, or none for -1. */
 function choose(host) {
-  showLane(host);
-  keepInView(host);
+  goToLanes(host);
   state.lane = host;
   state.event = -1;
   showPanel();

@@ -85,7 +85,7 @@ function goToMoment({ at: time, order: number, host }) {
   if (event >= 0 && events.at[event] === Number(time)) return void goTo(event);
   state.kept = state.hovered = state.field = null;
   moveCursor(Number(time));
-  keepInView(hosts.indexOf(host));
+  goToLanes(hosts.indexOf(host));
   reveal(state.cursor);
 }
 

@@ -64,6 +64,12 @@ function keepInView(...wanted) {
   draw();
 }
 
+/** Takes the reader to the lanes of `wanted`, even to hidden ones. */
+function goToLanes(...wanted) {
+  for (const host of wanted) showLane(host);
+  keepInView(...wanted);
+}
+
 function scrollToWantedLanes() {
   if (!chart.clientHeight || scrolledForHeight === height) return;
   scrolledForHeight = height;

@@ -192,6 +192,28 @@ def test_of_several_results_that_may_be_wrong_the_blamed_one_is_in_view(show):
     assert is_uncovered(page, "li.failure:has-text('get(')")
 
 
+@pytest.mark.parametrize("control", ["#go-verdict", "#chain button", "li.failure .time"])
+def test_a_control_that_leads_to_a_hidden_lane_shows_that_lane(show, failure, control):
+    report = failure(STALE_GET)[1]
+    page = show("timeline.html")
+    press(page, "o")
+    page.locator("#lanes summary").click()
+    for lane in page.locator("#lane-list input").all():
+        lane.uncheck()
+    press(page, "o")
+    reload(page)
+    assert page.locator("#lane-list input:checked").count() == 0
+    is_in_the_story = control.startswith("li")
+    if not is_in_the_story:
+        press(page, "o")
+
+    page.locator(control).first.click()
+
+    # The first call answers the verdict's clerk, so its arrow needs both lanes.
+    wanted_hosts = {report.verdict.hosts[0]} if is_in_the_story else {report.verdict.hosts[0], report.causes.chain[0].host}
+    assert set(map(host_title, wanted_hosts)) <= {each.text for each in chart_texts(page)}
+
+
 _TIMELINE = """() => [
     [...document.querySelectorAll(":is(#toolbar, main) [aria-pressed=true]")].map((it) => it.textContent),
     [...document.querySelectorAll("#lane-list input")].map((it) => it.checked),
