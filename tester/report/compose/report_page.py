@@ -4,19 +4,19 @@ from __future__ import annotations
 
 from msgspec.structs import replace
 
-from tester.engine.risks import earlier_sentence
 from tester.report.compose.history_page import history_page
 from tester.report.compose.report import Report
 from tester.report.drawings.html_page import page_html
 from tester.report.drawings.page_cause import PageCause
 
+_OF_A_HELD_LOCK = "rpc-under-lock", "wait-under-lock"
+
 
 def page_cause(report: Report) -> PageCause:
-    """Returns the cause. As in the terminal, a fault in the way and an unnoticed exception precede the other clues."""
-    cause = PageCause.of(report.causes, report.races, report.story)
-    clues = [*(remark.text for remark in report.obstacles), *cause.clues]
-    best_remark = next(((remark.title, remark.text) for remark in report.remarks), None)
-    return replace(cause, clues=clues, best_remark=best_remark)
+    """Returns the cause, with the terminal's remarks. A lock that is held during a call can explain any delay."""
+    remarks = [(remark.title, remark.text) for remark in (*report.obstacles, *report.remarks)]
+    remarks += (("warning", warning.text) for warning in report.last_warnings if warning.rule in _OF_A_HELD_LOCK)
+    return replace(PageCause.of(report.causes, report.races, report.story), remarks=list(dict.fromkeys(remarks)))
 
 
 def pages_of(report: Report, title: str | None = None) -> dict[str, bytes]:
@@ -36,7 +36,6 @@ def report_page(report: Report, title: str | None = None, *, has_history_page: b
     facts = {**report.facts, "replay": report.replay, "note": report.trace.what_is_left_out}
     if report.verdict is not None:
         facts |= {"rule": report.verdict.rule, "journal hash": report.journal_hash}
-        facts["earlier"] = earlier_sentence(report.verdict)
         facts["probe"] = report.probe
         facts["missing"] = " ".join(report.omissions.lines())
         facts |= {f"warning {number}": text for number, text in enumerate(report.warnings, 1)}

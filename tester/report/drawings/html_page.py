@@ -27,8 +27,10 @@ from labrpc.base.verdict import Verdict
 from tester.base.pages.document import chart_page, source
 from tester.base.pages.markup import Markup, filled, join, tag
 from tester.base.text import clauses
+from tester.engine.risks import earlier_sentence
 from tester.judge.linearizability import LINEARIZABLE, SERIALIZABLE, time_of_failure
 from tester.judge.recoverable import OF_SAVES
+from tester.porcupine.evidence.explain import explanation_in_seconds
 from tester.porcupine.evidence.linearization_info import LinearizationInfo
 from tester.porcupine.model import Model, NondeterministicModel
 from tester.report.causes.chain import Link
@@ -92,14 +94,14 @@ def page_html(
         facts: more about the run, such as its seed and the command that replays it.
         operations_verdict: the model, and the checker's result for the clerks' operations. The page then shows the
             order in which they took effect.
-        cause: the story, chain, findings, data races and clues.
+        cause: the story, chain, remarks, findings, data races and clues.
         recording: the fields and lines of the code under test.
         picture: is shown below the story.
         has_history_page: whether to link to a `history.html` in the same folder.
     """
     names = ShortNames(trace)
     verdict_text = names.in_text(verdict.text) if verdict else ""
-    cause = _with_named_remarks(cause, names)
+    cause = _with_remarks(cause, verdict, operations_verdict[1] if operations_verdict else None, names)
     story_view = _story_view(cause, picture, names)
     if names.legend:  # the chart and its search have the ids themselves
         facts = {**facts, "names": names.legend}
@@ -111,8 +113,7 @@ def page_html(
     body, css, js = timeline_parts(
         title,
         _verdict_html(verdict_text) if verdict else "",
-        _history_remark(verdict, data["order"]),
-        [clue for clue in cause.clues if ("clue", clue) != cause.best_remark],
+        cause.clues,
         facts,
         story=story_view,
         link=tag("a", "The clients' history", href="history.html") if has_history_page else "",
@@ -120,12 +121,19 @@ def page_html(
     return chart_page(title, body, css=css, js=join([js, Markup("showRun(await pageData());")]), data=data)
 
 
-def _with_named_remarks(cause: PageCause, names: ShortNames) -> PageCause:
-    if cause.best_remark is not None:
-        title, text = cause.best_remark
-        cause = replace(cause, best_remark=(title, names.in_text(text)))
-    findings = [finding._replace(text=names.in_text(finding.text)) for finding in cause.findings]
-    return replace(cause, findings=findings, clues=[names.in_text(clue) for clue in cause.clues])
+def _with_remarks(
+    cause: PageCause, verdict: Verdict | None, info: LinearizationInfo | None, names: ShortNames
+) -> PageCause:
+    """Adds the other rules that the run has violated to the remarks, and shortens the ids in all texts."""
+    remarks = [("earlier", earlier_sentence(verdict)), *filter(None, [cause.best_remark]), *cause.remarks]
+    if info and info.explanation and not (verdict and verdict.breaks(LINEARIZABLE, SERIALIZABLE)):
+        remarks.append(("also", f"the clerks' history is not linearizable: {explanation_in_seconds(info)}"))
+    return replace(
+        cause,
+        remarks=[(title, names.in_text(text)) for title, text in remarks if text],
+        findings=[finding._replace(text=names.in_text(finding.text)) for finding in cause.findings],
+        clues=[names.in_text(clue) for clue in cause.clues if all(clue != text for _, text in remarks)],
+    )
 
 
 def _verdict_html(text: str) -> Markup:
@@ -133,15 +141,6 @@ def _verdict_html(text: str) -> Markup:
     first = clauses(text, 0)[0]
     evidence = text.removeprefix(first)
     return join([first, tag("span", evidence) if evidence else ""])
-
-
-def _history_remark(verdict: Verdict | None, order: Mapping[str, Any] | None) -> str:
-    """Says that the clerks' history is illegal, unless the verdict says so already."""
-    if order is None or not order["explanation"]:
-        return ""
-    if verdict is not None and verdict.breaks(LINEARIZABLE, SERIALIZABLE):
-        return ""
-    return f"The clerks' history is not linearizable: {order['explanation']}"
 
 
 def _story_view(cause: PageCause, picture: Picture | None, names: ShortNames) -> Markup:
@@ -165,7 +164,6 @@ def _calls_with_rows(cause: PageCause) -> Sequence[Link]:
 def timeline_parts(
     title: str,
     verdict: str = "",
-    history: str = "",
     clues: Sequence[str] = (),
     facts: Mapping[str, str] = MappingProxyType({}),
     controls: str = "",
@@ -178,7 +176,6 @@ def timeline_parts(
         source("tester.report.drawings", "page.html"),
         title=title,
         verdict=verdict,
-        history=history,
         clues=join(tag("p", clue) for clue in clues),
         facts=join(join([tag("dt", name), tag("dd", fact)]) for name, fact in facts.items()),
         opened=Markup(" open" if "note" in facts else ""),  # a note, such as that events are left out, must be seen

@@ -25,7 +25,8 @@ class PageCause(Struct, frozen=True, kw_only=True):
         chain: the calls that led to the failure. With `has_traceback`, an exception's traceback comes before them.
         marked: the numbers of the events that the clues name.
         story: is None in older saved failures.
-        best_remark: the title and the text of the remark that the terminal shows in the verdict's box.
+        remarks: the title and the text of each remark that stands right below the verdict, the best first.
+        best_remark: older saved failures have only this remark.
     """
 
     chain: Sequence[Link] = ()
@@ -35,6 +36,7 @@ class PageCause(Struct, frozen=True, kw_only=True):
     marked: Sequence[int] = ()
     story: Story | None = None
     has_traceback: bool = False
+    remarks: Sequence[tuple[str, str]] = ()
     best_remark: tuple[str, str] | None = None
     version: Literal[1] = 1
 
@@ -74,7 +76,7 @@ def cause_of(cause: PageCause, verdict: Verdict | None, recording: Recording | N
         "chain": [stops.link(number, link, marked_sites.get(number, "")) for number, link in cause.numbered_chain()],
         "findings": [stops.finding(finding) for finding in cause.findings],
         "races": [stops.race(race) for race in cause.races],
-        "best_remark": cause.best_remark,
+        "remarks": cause.remarks,
         "sources": stops.sources,
     }
 

@@ -12,7 +12,6 @@ from typing import Any
 
 from tester.base.text import shortened
 from tester.judge.history_clock import CallFinder
-from tester.porcupine.evidence.explain import explanation_in_seconds
 from tester.porcupine.evidence.linearization_info import LinearizationInfo
 from tester.porcupine.model import Model, NondeterministicModel
 from tester.porcupine.operation_timeline import Operation
@@ -53,7 +52,7 @@ def order_of(
             columns["state"].append(states[place] if place >= 0 else "")
             columns["partition"].append(partition)
     return {
-        "explanation": explanation_in_seconds(info),
+        "is_illegal": bool(info.explanation),
         "partitions": [_name(operations, number) for number, operations in enumerate(info.partitions)],
         **columns,
     }

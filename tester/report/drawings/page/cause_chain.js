@@ -1,4 +1,4 @@
-// The buttons that walk the chain, and the findings and data races below the verdict. Each button leads to a "stop" of
+// The buttons that walk the chain, and the remarks, findings and data races below the verdict. Each button leads to a "stop" of
 // page_cause.py, whose statements the code panel then shows.
 
 const stopsOf = (notices) => notices.flatMap((notice) => notice.stops);
@@ -56,8 +56,8 @@ function noticeOf({ text, stops }, className) {
   return notice;
 }
 
-/** The remark that the terminal shows in the verdict's box. A finding or a race keeps its buttons. */
-function bestRemark(title, text) {
+/** A remark that is a finding or a race keeps its buttons. */
+function remarkOf([title, text]) {
   const remark = [...cause.findings, ...cause.races].find((notice) => notice.text === text) ?? { text, stops: [] };
   const notice = noticeOf(remark, title);
   notice.prepend(node("b", `${title}: `));
@@ -67,15 +67,14 @@ function bestRemark(title, text) {
 function buildCause() {
   element("chain").replaceChildren(...cause.chain.map((link) => stopButton(link, node("b", link.number || "✗"),
     node("code", link.function), node("span", stopText({ ...link, at: null })))));
-  const [title, text] = cause.best_remark ?? [];
-  const isOther = (notice) => notice.text !== text;
-  element("best-remark").replaceChildren(...(text ? [bestRemark(title, text)] : []));
+  const isOther = (notice) => cause.remarks.every(([, text]) => text !== notice.text);
+  element("remarks").replaceChildren(...cause.remarks.map(remarkOf));
   const findings = cause.findings.filter(isOther).map((found) => noticeOf(found, "finding"));
   const races = cause.races.filter(isOther).map((race) => noticeOf(race, "race"));
   const folded = around("details", node("summary", `data races: ${races.length}`), ...races);
   element("races").replaceChildren(...(races.length ? [folded] : []));
   element("findings").replaceChildren(...findings);
-  element("notices").hidden = !element("notices").textContent.trim();
+  element("further").hidden = !element("further").textContent;
 }
 
 function pressStop() {

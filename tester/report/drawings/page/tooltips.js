@@ -176,7 +176,7 @@ function callParts(call) {
       ["takes effect", `about ${at(effectAt.get(row))}`],
       ["state after", order.state[row]],
     ]
-    : [["in the order", end === Infinity && !order.explanation ? "nowhere: it may not have taken effect"
+    : [["in the order", end === Infinity && !order.is_illegal ? "nowhere: it may not have taken effect"
       : `nowhere: the longest possible order has ${order.of[row]} operations${several}`]];
   parts[1].append(...list(more).childNodes);
   return parts;

@@ -107,7 +107,7 @@ def test_the_page_leads_from_a_value_and_from_a_save_to_their_lines(failed, tmp_
     page.locator("#show-chart").click()
     page.get_by_role("button", name="Show the details").click()
     page.locator("#code li.here").first.wait_for()
-    assert page.locator("#best-remark .found").is_visible()
+    assert page.locator("#remarks .found").is_visible()
     assert page.locator("[data-filter=save]").get_attribute("aria-pressed") == "true"
     assert page.locator("#axis").get_attribute("aria-pressed") == "true"
     assert "1" in page.locator("#logs td.entry").all_inner_texts()

@@ -11,6 +11,7 @@ from labrpc.base.host_names import host_title
 from tester.clusters.run import Options, Run
 from tester.engine.attempt import attempt
 from tester.engine.graded import graded_test
+from tester.engine.risks import assess_risk, earlier_sentence
 from tester.report.compose.evidence import Evidence
 from tester.report.compose.report import Report
 from tester.report.compose.second_run import second_run
@@ -29,6 +30,7 @@ GET_FROM_THE_STORE = """        if self.rsm.raft.get_state()[1]:
             return self.rsm.state_machine.do_op(args)
         return GetReply("", 0, Err.WRONG_LEADER)
 """
+LOST_PUT = "frozen-shard-takes-puts", "test_shards_answer_while_others_move"
 
 
 @pytest.fixture(scope="module")
@@ -46,6 +48,7 @@ def failure(tmp_path_factory):
             solution = plant_mutant(mutant, folder / "code")
             test, seed = (test, 1) if test else CATCHES[mutant]
         with attempt(graded_test(test), Run(seed, Options(solution=solution))) as made:
+            assess_risk(made)
             evidence = Evidence(made.run, made.error, test, recorder=second_run(made).recorder)
             report = Report.of(evidence)
             write_run(folder, evidence, report)
@@ -212,6 +215,22 @@ def test_a_control_that_leads_to_a_hidden_lane_shows_that_lane(show, failure, co
     # The first call answers the verdict's clerk, so its arrow needs both lanes.
     wanted_hosts = {report.verdict.hosts[0]} if is_in_the_story else {report.verdict.hosts[0], report.causes.chain[0].host}
     assert set(map(host_title, wanted_hosts)) <= {each.text for each in chart_texts(page)}
+
+
+def test_the_rule_that_was_violated_earlier_stands_below_the_verdict(show, failure):
+    page = show("timeline.html", *LOST_PUT)
+
+    assert earlier_sentence(failure(*LOST_PUT)[1].verdict) in page.locator("#remarks .earlier").inner_text()
+    assert is_uncovered(page, "#remarks .earlier")
+
+
+@pytest.mark.parametrize("window", [LAPTOP, {"width": 390, "height": 760}], ids=["laptop", "phone"])
+def test_each_warning_about_a_lock_that_is_held_during_a_call_is_in_view(show, window):
+    page = show("timeline.html", "lock-held-across-a-call")
+    page.set_viewport_size(window)
+
+    for method in ("request_vote", "append_entries"):
+        assert is_uncovered(page, f"#remarks p:has-text('Raft.{method} is made while holding')")
 
 
 _TIMELINE = """() => [

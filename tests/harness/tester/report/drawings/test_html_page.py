@@ -174,8 +174,8 @@ def test_the_culprit_and_the_explanation_are_in_it_with_times_as_the_page_gives_
     order = data["order"]
     assert data["named"][0] == 2
     assert order["place"] == [1, 0]
-    assert order["explanation"]
-    assert "called at 0.240 s, returned at 0.250 s" in order["explanation"]
+    assert order["is_illegal"]
+    assert "called at 0.240 s, returned at 0.250 s" in dict(data["cause"]["remarks"])["also"]
 
 
 def test_a_run_of_nothing_has_a_page_too():

@@ -483,10 +483,10 @@ def test_an_illegal_history_has_its_culprit(show):
     settle(page)
     assert "✗ the culprit" in page.locator("#tip").inner_text()
     assert "nowhere" in page.locator("#tip").inner_text()
-    assert page.locator("#history").inner_text().startswith("The clerks' history is not linearizable: ")
-    assert "; client c0's get" in page.locator("#history").inner_text()
+    assert page.locator("#remarks").inner_text().startswith("Also: the clerks' history is not linearizable: ")
+    assert "; client c0's get" in page.locator("#remarks").inner_text()
     page = show(read(journal()), operations_verdict=(kv_model(), info), verdict=LINEARIZABLE.broken("illegal"))
-    assert page.locator("#history").is_hidden()
+    assert page.locator("#remarks").is_hidden()
 
 
 def test_a_browser_shows_hostile_texts_as_they_are(show):

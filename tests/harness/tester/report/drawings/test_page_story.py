@@ -164,8 +164,8 @@ def test_the_clues_of_the_terminals_box_stand_below_the_verdict(show, tmp_path):
         report = replace(failure.report, obstacles=obstacles)
     page = show(report_page(report))
 
-    assert page.locator("#clues p").all_text_contents()[:2] == [remark.text for remark in obstacles]
-    assert is_in_view(page, "#clues p")
+    assert page.locator("#remarks p").all_text_contents()[:2] == [f"{each.title}: {each.text}" for each in obstacles]
+    assert is_in_view(page, "#remarks p")
 
 
 def test_a_race_that_is_the_terminals_best_clue_is_not_folded_away(show, tmp_path):
@@ -175,9 +175,17 @@ def test_a_race_that_is_the_terminals_best_clue_is_not_folded_away(show, tmp_pat
 
     title, text, _ = report.remarks[0]
     assert text.startswith("data race")
-    assert page.locator("#best-remark").text_content().startswith(f"{title}: {text}")
-    assert is_in_view(page, "#best-remark b")
+    assert page.locator("#remarks").text_content().startswith(f"{title}: {text}")
+    assert is_in_view(page, "#remarks b")
     assert page.locator("#outcome").text_content().count(text) == 1
+
+
+def test_an_older_saved_failure_shows_its_best_remark_once(show):
+    cause = PageCause(clues=["it is late", "it is lost"], best_remark=("clue", "it is late"))
+
+    page = show(page_html(read(journal()), title="a run", verdict=ASSERTION.broken("wrong"), cause=cause))
+
+    assert page.locator("#notices p").all_text_contents() == ["clue: it is late", "it is lost"]
 
 
 def test_a_call_without_a_row_is_only_in_the_chart(show):
