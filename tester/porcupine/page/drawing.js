@@ -1,5 +1,8 @@
 // Draws the chart and the overview below it. It draws only what is in view, so that it is fast with 10,000 operations.
 
+const LEAST_FOR_THE_CULPRIT = 100; // px; with less room in its lane, the culprit's text goes into a callout
+const WIDEST_CALLOUT = 330; // px
+
 const isMarked = (operation) => operation === state.hovered || operation === state.kept;
 
 function look(operation) {
@@ -49,12 +52,24 @@ function drawTexts(c, shown) {
   for (const [operation, left, limit] of shown) {
     const from = Math.max(left, gutter) + 6;
     const room = limit - from - 5;
-    if (room < 12) continue;
     const { text, symbol, isStrong } = look(operation);
     const whole = symbol + letterOf(operation) + data.texts[state.part.text[operation]];
     setText(c, colours[text], 12, isStrong ? 600 : 400);
-    labelBetween(c, whole, from, from + room, barTop(laneOf(operation)) + BAR / 2 + 0.5);
+    if (operation === state.part.culprit && room < LEAST_FOR_THE_CULPRIT) drawCallout(c, operation, whole, from - 6);
+    else if (room >= 12) labelBetween(c, whole, from, from + room, barTop(laneOf(operation)) + BAR / 2 + 0.5);
   }
+}
+
+/** Names an operation below its bar, which begins at `left`, or above it if there is no room. */
+function drawCallout(c, operation, whole, left) {
+  const text = clipped(c, whole, Math.min(width - gutter - 20, WIDEST_CALLOUT));
+  const px = clamp(left, gutter + 8, width - textWidth(c, text) - 8);
+  const top = barTop(laneOf(operation));
+  labelAt(c, text, [[px, top + BAR + 15], [px, top - 15]], {
+    rank: RANK.frame,
+    plate: { fill: colours["bad-fill"], edge: colours.bad },
+    pointer: [left + 1, top + BAR / 2],
+  });
 }
 
 function drawOrder(c) {

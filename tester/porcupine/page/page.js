@@ -197,13 +197,15 @@ const OTHERWISE = {
 };
 
 /** A failed test is the heading, whatever the checker says about its history. */
-function showFailure({ title, verdict: text, is_about_the_history: isExplained }) {
+function showFailure({ title, verdict: text, is_about_the_history: isExplained, blamed }) {
   document.title = `${title}: the clients' history`;
   Object.assign(element("verdict"), { textContent: `✗ ${title} failed`, className: "illegal" });
   Object.assign(element("failure"), { textContent: text, hidden: false });
   const why = data.contradiction?.headline ?? (isExplained ? "" : data.explanation);
+  const lacksResult = blamedPartition?.return[blamed[0]] === null;
   const findings = {
-    ok: `The history itself is ${data.property}, so the test failed for another reason.`,
+    ok: lacksResult ? `The run ended before the culprit's result entered the history. The other results are ${data.property}.`
+      : `The history itself is ${data.property}, so the test failed for another reason.`,
     illegal: `The history is not ${data.property}. ${why}`,
     unknown: OTHERWISE.unknown,
   };

@@ -233,6 +233,21 @@ def test_each_warning_about_a_lock_that_is_held_during_a_call_is_in_view(show, w
         assert is_uncovered(page, f"#remarks p:has-text('Raft.{method} is made while holding')")
 
 
+def test_both_pages_go_to_the_operation_whose_reply_the_verdict_blames(show, failure):
+    get = [call for call in failure(*LOST_PUT)[1].trace.calls if call.name == "get"][-1]
+    assert get.end is None, "the run has ended before the reply arrived"
+
+    page = show("timeline.html", *LOST_PUT)
+    press(page, "o", "c")
+    assert culprit_in_the_tip(page) == (host_title(get.host), get.start)
+
+    page = show("history.html", *LOST_PUT)
+    assert any(each.text.startswith(f"✗ get({get.args[0]!r})") for each in chart_texts(page))
+    assert "another reason" not in page.locator("#explanation").inner_text()
+    page.locator("#culprit").click()
+    assert culprit_in_the_tip(page) == (get.host, get.start)
+
+
 _TIMELINE = """() => [
     [...document.querySelectorAll(":is(#toolbar, main) [aria-pressed=true]")].map((it) => it.textContent),
     [...document.querySelectorAll("#lane-list input")].map((it) => it.checked),
