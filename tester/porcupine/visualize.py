@@ -37,6 +37,7 @@ class FailedTest(NamedTuple):
     Attributes:
         is_about_the_history: whether `verdict` explains why the history is illegal.
         partition, blamed: the operations that the failure is about, as indices in that partition, the culprit first.
+        earlier: a sentence about a rule that the run has violated before it failed.
     """
 
     title: str
@@ -44,6 +45,7 @@ class FailedTest(NamedTuple):
     is_about_the_history: bool
     partition: int = 0
     blamed: Sequence[int] = ()
+    earlier: str = ""
 
 
 def visualize(
@@ -93,15 +95,21 @@ def history_html(
     time_unit: str,
     contradiction: Contradiction | None,
     failure: FailedTest | None = None,
+    *,
+    timeline: str = "",
 ) -> str:
-    """Returns the page of `visualize_html`. With `failure`, that is its heading, and the page opens on its culprit."""
-    from tester.base.pages.document import (  # imported here, so that the checker itself does not depend on it
-        chart_page,
-        source,
-    )
+    """Returns the page of `visualize_html`. With `failure`, that is its heading, and the page opens on its culprit.
+
+    The page links to `timeline`, which is the address of the page of the whole run.
+    """
+    # These are imported here, so that the checker itself does not depend on them.
+    from tester.base.pages.document import chart_page, source
+    from tester.base.pages.markup import filled, tag
 
     data = _data(model, info, time_unit, contradiction) | {"failure": failure and failure._asdict()}
-    body, css = source("tester.porcupine", "page.html"), source("tester.porcupine", "page.css")
+    link = tag("a", "The timeline of the run", href=timeline) if timeline else ""
+    body = filled(source("tester.porcupine", "page.html"), link=link)
+    css = source("tester.porcupine", "page.css")
     js = source("tester.porcupine", "layout.js", "drawing.js", "contradiction.js", "page.js")
     try:
         return chart_page("Linearizability", body, css=css, js=js, data=data)

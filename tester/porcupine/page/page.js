@@ -197,10 +197,12 @@ const OTHERWISE = {
 };
 
 /** A failed test is the heading, whatever the checker says about its history. */
-function showFailure({ title, verdict: text, is_about_the_history: isExplained, blamed }) {
+function showFailure({ title, verdict: text, is_about_the_history: isExplained, blamed, earlier }) {
   document.title = `${title}: the clients' history`;
   Object.assign(element("verdict"), { textContent: `✗ ${title} failed`, className: "illegal" });
   Object.assign(element("failure"), { textContent: text, hidden: false });
+  element("earlier").append(node("b", "Earlier: "), earlier);
+  element("earlier").hidden = !earlier;
   const why = data.contradiction?.headline ?? (isExplained ? "" : data.explanation);
   const lacksResult = blamedPartition?.return[blamed[0]] === null;
   const findings = {

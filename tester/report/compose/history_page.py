@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
+from tester.engine.risks import earlier_sentence
 from tester.judge.history_clock import CallFinder
 from tester.judge.linearizability import LINEARIZABLE, SERIALIZABLE
 from tester.porcupine import LinearizationInfo
@@ -27,8 +28,9 @@ def history_page(report: Report) -> str:
     failure = None
     if verdict is not None:
         title = f"{report.test}, seed {report.seed}"
-        failure = FailedTest(title, verdict.text, verdict.breaks(LINEARIZABLE, SERIALIZABLE), partition, blamed)
-    return history_html(model, info, "ns", contradiction, failure)
+        is_about_the_history = verdict.breaks(LINEARIZABLE, SERIALIZABLE)
+        failure = FailedTest(title, verdict.text, is_about_the_history, partition, blamed, earlier_sentence(verdict))
+    return history_html(model, info, "ns", contradiction, failure, timeline="timeline.html" if report.trace else "")
 
 
 def _find_in_history(calls: Sequence[Call], trace: RunTrace, info: LinearizationInfo) -> tuple[int, list[int]]:

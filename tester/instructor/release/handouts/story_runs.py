@@ -122,6 +122,7 @@ def run_pages(name: str, ended: Attempt) -> dict[str, bytes]:
     pages = {}
     for file, content in pages_of(report, f"{name}: {test}, seed {seed}").items():
         page = content.replace(b'href="history.html"', f'href="{name}-history.html"'.encode())
+        page = page.replace(b'href="timeline.html"', f'href="{name}.html"'.encode())
         page = page.replace(b"</h1>", f"</h1>{_TO_FRONT_PAGE}".encode(), 1)
         pages[f"{TIMELINES}/{name}-history.html" if file == "history.html" else f"{TIMELINES}/{name}.html"] = page
     return pages

@@ -217,11 +217,12 @@ def test_a_control_that_leads_to_a_hidden_lane_shows_that_lane(show, failure, co
     assert set(map(host_title, wanted_hosts)) <= {each.text for each in chart_texts(page)}
 
 
-def test_the_rule_that_was_violated_earlier_stands_below_the_verdict(show, failure):
-    page = show("timeline.html", *LOST_PUT)
+@pytest.mark.parametrize(("name", "line"), [("timeline.html", "#remarks .earlier"), ("history.html", "#earlier")])
+def test_the_rule_that_was_violated_earlier_stands_below_the_verdict(show, failure, name, line):
+    page = show(name, *LOST_PUT)
 
-    assert earlier_sentence(failure(*LOST_PUT)[1].verdict) in page.locator("#remarks .earlier").inner_text()
-    assert is_uncovered(page, "#remarks .earlier")
+    assert page.locator(line).inner_text() == f"Earlier: {earlier_sentence(failure(*LOST_PUT)[1].verdict)}"
+    assert is_uncovered(page, line)
 
 
 @pytest.mark.parametrize("window", [LAPTOP, {"width": 390, "height": 760}], ids=["laptop", "phone"])
@@ -246,6 +247,16 @@ def test_both_pages_go_to_the_operation_whose_reply_the_verdict_blames(show, fai
     assert "another reason" not in page.locator("#explanation").inner_text()
     page.locator("#culprit").click()
     assert culprit_in_the_tip(page) == (get.host, get.start)
+
+
+def test_the_two_pages_lead_to_each_other(show):
+    history = show("history.html").url
+    page = show("timeline.html")
+    timeline = page.url
+
+    for link, address in (("The clients' history", history), ("The timeline of the run", timeline)):
+        page.get_by_role("link", name=link).click()
+        page.wait_for_url(address)
 
 
 _TIMELINE = """() => [
