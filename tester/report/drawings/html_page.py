@@ -96,7 +96,7 @@ def page_html(
             order in which they took effect.
         cause: the story, chain, remarks, findings, data races and clues.
         recording: the fields and lines of the code under test.
-        picture: is shown below the story.
+        picture: is shown below the story. Its terms keep their colours in the chart.
         has_history_page: whether to link to a `history.html` in the same folder.
     """
     names = ShortNames(trace)
@@ -106,7 +106,7 @@ def page_html(
     if names.legend:  # the chart and its search have the ids themselves
         facts = {**facts, "names": names.legend}
     verdict_at = None if verdict is None else min(time_of_failure(verdict) or trace.end, trace.end)
-    data = data_of(trace, verdict_at=verdict_at, verdict=verdict, operations_verdict=operations_verdict)
+    data = data_of(trace, verdict_at=verdict_at, verdict=verdict, operations_verdict=operations_verdict, picture=picture)
     data |= {"cause": cause_of(cause, verdict, recording), "code": code_of(recording, data["hosts"])}
     data["is_about_saves"] = verdict is not None and verdict.breaks(*OF_SAVES)
     data["disputed"] = verdict and {"index": verdict.index}

@@ -24,6 +24,8 @@ from tester.report.causes.lock_holds import holds_of
 from tester.report.culprit import blamed_calls
 from tester.report.drawings.page_linearization import order_of
 from tester.report.drawings.page_states import log_changes, role_bars
+from tester.report.drawings.pictures.logs import term_colours
+from tester.report.drawings.pictures.picture import Picture
 from tester.trace.message_text import KINDS, call_text, fields_of, kind_of, label_of, loss_text, words
 from tester.trace.run_elements import Band, Call, Message, RunTrace
 
@@ -39,12 +41,13 @@ def data_of(
     verdict_at: int | None = None,
     verdict: Verdict | None = None,
     operations_verdict: tuple[Model | NondeterministicModel, LinearizationInfo] | None = None,
+    picture: Picture | None = None,
 ) -> dict[str, Any]:
     """Returns the page's data, ready for JSON.
 
     Args:
         verdict_at: the time of the failure in ns, or None if the run passed. The page opens just before it.
-        verdict, operations_verdict: as in `page_html`.
+        verdict, operations_verdict, picture: as in `page_html`.
     """
     columns = _Columns(trace)
     calls = sorted(trace.calls, key=lambda call: call.start)
@@ -72,7 +75,7 @@ def data_of(
         "calls": columns.calls(calls),
         "roles": columns.roles(),
         "progress": columns.progress(),
-        "logs": columns.logs(),
+        "logs": columns.logs(picture),
         "bands": [columns.band(band) for band in sorted(bands, key=lambda band: band.start)],
         "order": None if operations_verdict is None else order_of(*operations_verdict, calls, trace.end),
         "named": [numbers[id(call)] for call in blamed],  # the culprit is the first
@@ -219,13 +222,15 @@ class _Columns:
             "applied_index": [progress.applied_index for progress in rows],
         }
 
-    def logs(self) -> dict[str, Any]:
+    def logs(self, picture: Picture | None) -> dict[str, Any]:
         rows = log_changes(self._trace)
+        terms = {tuple(term for term, _ in change.log.runs) for change in rows if change.log}
         return {
             "at": _differences(change.at for change in rows),
             "host": [self._host(change.host) for change in rows],
             "log": [change.log and (change.log.first, change.log.runs) for change in rows],
             "commit": [change.commit for change in rows],
+            "colours": term_colours(terms, picture.term_colours if picture else {}),
         }
 
     def band(self, band: Band) -> dict[str, Any]:

@@ -1,7 +1,6 @@
 // The servers' logs at the cursor, side by side: a row of entries for each, coloured by term.
 
 const MOST_ENTRIES = 12; // in a row
-const TERM_COLOURS = ["red", "green", "yellow", "blue", "magenta", "cyan"];
 
 /** Returns a server's row at the cursor. Its `remark` keeps an old or unknown log from looking like the present one. */
 function logRow(host) {
@@ -38,7 +37,7 @@ function indicesOf(rows) {
 function entryCell({ terms, snapshot, commit }, index) {
   if (index === null || index >= terms.length) return node("td");
   const made = node("td", terms[index] || (index <= snapshot ? "" : "?"), "entry");
-  made.classList.add(`on-${TERM_COLOURS[terms[index] % TERM_COLOURS.length]}`);
+  made.classList.add(`on-${data.logs.colours[terms[index]]}`);
   made.classList.toggle("disputed", index === data.disputed?.index);
   made.classList.toggle("unknown", !terms[index] && index > snapshot);
   made.classList.toggle("compacted", index <= snapshot);

@@ -8,8 +8,8 @@ server 2   1   1 ┃         follower, term 1
 
 from __future__ import annotations
 
-from collections import Counter
-from collections.abc import Iterator, Mapping, Sequence
+from collections import Counter, defaultdict
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from itertools import pairwise
 
 from rich.text import Text
@@ -20,8 +20,8 @@ from tester.base.text import seconds
 from tester.report.drawings.pictures.log_rows import LACKING, LogRow, observed_rows, restarted_copy, rows_by_messages
 from tester.report.drawings.pictures.picture import INDENT, WIDTH, WRONG, Picture, Scene, legend_lines
 
-_COLOURS = "black on green", "bright_white on blue", "black on yellow", "bright_white on magenta", "black on cyan"
-"""Red is missing because it means the failure. Each has its own ink, so the terminal's background does not matter."""
+_INKS = {"green": "black", "blue": "bright_white", "yellow": "black", "magenta": "bright_white", "cyan": "black"}
+"""The colours of terms, each with an ink that suits any terminal. Red is missing because it means the failure."""
 
 _SIGNS = {
     "*": "* the verdict's entry",
@@ -65,7 +65,7 @@ def _picture(title: str, subtitle: str, rows: Sequence[LogRow], disputed: int) -
         lines.append(Text.assemble(layout.name(row), own, (note, "" if row.is_accused else "dim")))
     drawn = "".join(text.plain for text in (heads, *boxes))
     lines += legend_lines(text for sign, text in _SIGNS.items() if sign in drawn)
-    return Picture(title, subtitle, lines, note_column=len(layout.name(rows[0])) + len(boxes[0]))
+    return Picture(title, subtitle, lines, len(layout.name(rows[0])) + len(boxes[0]), layout.colours)
 
 
 class _Layout:
@@ -80,7 +80,7 @@ class _Layout:
         self._cell = max(len(str(longest)) + 1, len(str(newest)) + 2)
         columns = (WIDTH - self._names - _NOTE_WIDTH) // (self._cell + 1)
         self._indices = _indices(rows, disputed, max(_FEWEST_BOXES, columns))
-        self._colours = _colours(rows, self._indices)
+        self.colours = term_colours([row.terms[index] for index in self._indices if index in row.terms] for row in rows)
 
     def heads(self) -> Text:
         line = Text(" " * self._names)
@@ -124,21 +124,23 @@ class _Layout:
             return f"({'':>{self._cell - 2}})", "dim"
         if not term:
             return self._filled("?"), "dim"
-        return self._filled(str(term)), self._colours[term]
+        return self._filled(str(term)), f"{_INKS[self.colours[term]]} on {self.colours[term]}"
 
     def _filled(self, text: str) -> str:
         return f"{text:>{self._cell - 1}} "
 
 
-def _colours(rows: Sequence[LogRow], indices: Sequence[int]) -> Mapping[int, str]:
-    """Gives each drawn term a colour. Colours repeat only if they run out, and then preferably not side by side."""
-    drawn = [[row.terms[index] for index in indices if index in row.terms] for row in rows]
-    neighbours = {frozenset(pair) for terms in drawn for pair in pairwise(terms)}
-    colours: dict[int, str] = {}
-    for term in sorted(set[int]().union(*drawn) - {LACKING}):
-        beside = {colour for other, colour in colours.items() if frozenset((other, term)) in neighbours}
-        uses = Counter(colours.values())
-        colours[term] = min(_COLOURS, key=lambda colour: (colour in beside, uses[colour]))
+def term_colours(logs: Iterable[Iterable[int]], settled: Mapping[int, str] = frozendict()) -> dict[int, str]:
+    """Gives each further term of `logs` a colour. Colours repeat only if they run out, and rarely side by side."""
+    neighbours: dict[int, set[int]] = defaultdict(set)
+    for left, right in (pair for terms in logs for pair in pairwise((LACKING, *terms))):
+        neighbours[left].add(right)
+        neighbours[right].add(left)
+    colours, uses = dict(settled), Counter(settled.values())
+    for term in sorted(neighbours.keys() - {LACKING, *settled}):
+        beside = {colours.get(other) for other in neighbours[term]}
+        colours[term] = min(_INKS, key=lambda colour: (colour in beside, uses[colour]))
+        uses[colours[term]] += 1
     return colours
 
 

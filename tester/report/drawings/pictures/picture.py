@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 import textwrap
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from functools import cached_property
 from typing import NamedTuple
 
@@ -38,6 +38,7 @@ class Picture(NamedTuple):
     subtitle: str
     lines: Sequence[Text]
     note_column: int | None = None
+    term_colours: Mapping[int, str] = frozendict()
 
     def fitted(self, width: int = WIDTH) -> list[Text]:
         """Returns the lines, with their notes wrapped. The drawing itself needs `WIDTH` columns in any terminal."""

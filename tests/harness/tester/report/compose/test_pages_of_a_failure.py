@@ -259,6 +259,21 @@ def test_the_two_pages_lead_to_each_other(show):
         page.wait_for_url(address)
 
 
+_COLOURS = "(all) => all.map((it) => [it.textContent.trim(), getComputedStyle(it).backgroundColor])"
+
+
+@pytest.mark.parametrize("mutant", ["no-consistency-check", "cut-by-every-append"])
+def test_a_term_has_the_same_colour_in_both_views(show, mutant):
+    page = show("timeline.html", mutant)
+    in_the_picture = dict(page.locator("#picture [class^=on-]").evaluate_all(_COLOURS))
+
+    press(page, "o", "i")
+
+    in_the_chart = dict(page.locator("#logs td.entry:not(.unknown, .compacted)").evaluate_all(_COLOURS))
+    assert in_the_picture
+    assert in_the_chart == in_the_picture
+
+
 _TIMELINE = """() => [
     [...document.querySelectorAll(":is(#toolbar, main) [aria-pressed=true]")].map((it) => it.textContent),
     [...document.querySelectorAll("#lane-list input")].map((it) => it.checked),
