@@ -28,6 +28,13 @@ function ordersOf(table) {
   return { order, endOrder: order.map((begun, i) => begun + table.end_order[i]) };
 }
 
+/** Decodes a table whose rows last from `start` to `end`. The end is Infinity for a call that never returned. */
+function lasting(table) {
+  const start = summed(table.start);
+  const end = start.map((time, i) => time + (table.took[i] ?? Infinity));
+  return { ...table, ...ordersOf(table), count: start.length, start, end };
+}
+
 const messages = (() => {
   const m = data.messages;
   const count = m.sent.length;
@@ -51,47 +58,16 @@ const messages = (() => {
     if (!again.has(place)) again.set(place, []);
     again.get(place).push(last[place] = sent[place] + took);
   }
-  return {
-    count, sent, end, last, state, request, replies, again, ...ordersOf(m), lost: m.lost, label: m.label, body: m.body,
-    method: m.method, size: m.size, from: Int32Array.from(m.from), to: Int32Array.from(m.to),
-    kind: Uint8Array.from(m.kind), unread: new Set(m.unread),
-  };
+  return { ...m, ...ordersOf(m), count, sent, end, last, state, request, replies, again, unread: new Set(m.unread) };
 })();
 const [ARRIVED, LOST, UNDERWAY] = [0, 1, 2];
 const KINDS = data.message_kinds;
 
-const notes = {
-  count: data.notes.at.length,
-  at: summed(data.notes.at),
-  order: summed(data.notes.order),
-  host: Int32Array.from(data.notes.host),
-  kind: Uint8Array.from(data.notes.kind),
-  text: data.notes.text,
-  topic: data.notes.topic,
-};
+const notes = { ...data.notes, count: data.notes.at.length, at: summed(data.notes.at), order: summed(data.notes.order) };
 const NOTE_KINDS = data.note_kinds;
 
-const intervals = (() => {
-  const start = summed(data.intervals.start);
-  return {
-    count: start.length, start, end: start.map((time, i) => time + data.intervals.took[i]),
-    host: Int32Array.from(data.intervals.host), text: data.intervals.text, topic: data.intervals.topic,
-    by: data.intervals.by, ...ordersOf(data.intervals),
-  };
-})();
-
-const calls = {
-  count: data.calls.start.length,
-  start: summed(data.calls.start),
-  ...ordersOf(data.calls),
-  end: new Float64Array(data.calls.start.length), // Infinity: it never returned
-  host: Int32Array.from(data.calls.host),
-  text: data.calls.text,
-  result: data.calls.result,
-};
-for (let i = 0; i < calls.count; i++) {
-  calls.end[i] = data.calls.took[i] === null ? Infinity : calls.start[i] + data.calls.took[i];
-}
+const intervals = lasting(data.intervals);
+const calls = lasting(data.calls);
 
 const UNENDED = data.is_live ? " …" : " … had not returned";
 const callText = (call) =>

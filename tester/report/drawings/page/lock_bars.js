@@ -2,13 +2,7 @@
 
 const HOLD = 15; // px, a bar and the gap below it
 
-const locks = (() => {
-  const start = summed(data.holds.start);
-  return {
-    start, end: start.map((time, i) => time + data.holds.took[i]), host: Int32Array.from(data.holds.host),
-    lock: data.holds.lock, shared: data.holds.shared,
-  };
-})();
+const locks = lasting(data.holds);
 const lockRows = byHost(locks.host);
 
 const lockRoom = (host) => (lockRows[host].length ? HOLD : 0);
