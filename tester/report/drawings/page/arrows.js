@@ -88,7 +88,6 @@ function drawMessages(c) {
   const labelled = drawn.length <= MOST_LABELLED ? drawn.filter(isPlain) : [];
   if (!chosen.size) labelMessages(c, labelled.sort((a, b) => labelRank(a) - labelRank(b)));
   for (const message of chosen) {
-    if (laneOf[messages.from[message]] === null || laneOf[messages.to[message]] === null) continue;
     drawLook(c, [message], colours[KINDS[messages.kind[message]]], messages.request[message] >= 0, 2.6, true);
   }
   labelMessages(c, [...chosen].filter(isPlain), true);

@@ -65,24 +65,15 @@ function drawTag(c, time, colour, text) {
   labelAt(c, text, spots, { rank: RANK.frame, plate: { fill: colour } });
 }
 
-/** Draws a ring around the note or call that is selected or under the pointer. */
+/** Draws a ring around the note or the server's call that is selected or under the pointer. */
 function drawKept(c) {
   for (const thing of [state.kept, state.hovered]) {
-    const [time, y] = placeOf(thing);
-    if (time === null || y === null) continue;
+    const isASign = thing?.type === "note" || (thing?.type === "call" && isServer(thing.host));
+    if (!isASign || hiddenHosts.has(thing.host)) continue;
     c.beginPath();
-    c.arc(x(time), y, 8, 0, 2 * Math.PI);
+    c.arc(...pointOf(thing), 8, 0, 2 * Math.PI);
     stroke(c, colours.cursor, 1.6);
   }
-}
-
-function placeOf(thing) {
-  if (thing && thing.type === "note") return [notes.at[thing.row], noteY(thing.row)];
-  if (thing && thing.type === "call" && isServer(calls.host[thing.row])) {
-    const lane = laneOf[calls.host[thing.row]];
-    return [calls.start[thing.row], lane ? marksY(lane) : null];
-  }
-  return [null, null];
 }
 
 /** Writes a lane's host into the gutter, with its state at the cursor. */

@@ -87,14 +87,10 @@ function eventItems() {
 
 /** All lines that servers printed or annotated, in order: [time, thing]. */
 const printed = [...notes.kind.keys()].filter((note) => ["print", "annotate"].includes(NOTE_KINDS[notes.kind[note]]))
-  .map((row) => ({ type: "note", row, host: notes.host[row] }))
-  .concat([...intervals.text.keys()].map((row) => ({ type: "interval", row, host: intervals.host[row] })))
-  .map((thing) => [timeOf(thing), thing]).sort(([a], [b]) => a - b);
+  .map((row) => [notes.at[row], { type: "note", row, host: notes.host[row] }])
+  .concat(intervals.host.map((host, row) => [intervals.start[row], { type: "interval", row, host }]))
+  .sort(([a], [b]) => a - b);
 const printedTimes = Float64Array.from(printed, ([time]) => time);
-
-function timeOf({ type, row }) {
-  return type === "note" ? notes.at[row] : intervals.start[row];
-}
 
 function printedText({ type, row }) {
   if (type === "interval") {

@@ -205,32 +205,25 @@ function roleParts(row, host) {
   return [node("strong", `${hostName(host)}: ${all.text[row] || "up"}`), list(rows)];
 }
 
-function partsOf(thing) {
-  if (thing.type === "message") return messageParts(thing.row);
-  if (thing.type === "note") return noteParts(thing.row);
-  if (thing.type === "interval") return intervalParts(thing.row);
-  if (thing.type === "hold") return holdParts(thing.row);
-  if (thing.type === "call") return callParts(thing.row);
-  if (thing.type === "band") return bandParts(thing.row, thing.host);
-  return roleParts(thing.row, thing.host);
-}
-
-const describe = (thing, px, py) => showTip(`${thing.type} ${thing.row} ${thing.host}`, () => partsOf(thing), px, py);
+const PARTS = {
+  message: messageParts, note: noteParts, interval: intervalParts, hold: holdParts, call: callParts, band: bandParts,
+  role: roleParts,
+};
+const describe = ({ type, row, host }, px, py) => showTip(`${type} ${row} ${host}`, () => PARTS[type](row, host), px, py);
 
 /** Shows the tooltip of the selected thing, beside it. */
 const showKept = () => (state.kept ? describe(state.kept, ...pointOf(state.kept)) : hideTip());
 
-function pointOf(thing) {
-  if (thing.type === "message") {
-    const line = lineOf(thing.row);
-    return line ? [Math.max(line[0], line[2]), (line[1] + line[3]) / 2] : [x(messages.sent[thing.row]), AXIS];
+function pointOf({ type, row, host }) {
+  const lane = laneOf[host];
+  if (type === "message") {
+    const line = lineOf(row);
+    return line ? [Math.max(line[0], line[2]), (line[1] + line[3]) / 2] : [x(messages.sent[row]), AXIS];
   }
-  if (thing.type === "call") {
-    const lane = laneOf[thing.host];
-    return [x(calls.start[thing.row]), lane ? laneTop(lane) + lane.height / 2 : AXIS];
-  }
-  if (thing.type === "hold") return [x(locks.start[thing.row]), laneOf[thing.host] ? locksTop(laneOf[thing.host]) : AXIS];
-  if (thing.type === "interval") return [x(intervals.start[thing.row]), intervalY(thing.row) ?? AXIS];
-  if (thing.type === "note") return [x(notes.at[thing.row]), noteY(thing.row) ?? AXIS];
+  if (type === "call" && lane && isServer(host)) return [x(calls.start[row]), marksY(lane)];
+  if (type === "call") return [x(calls.start[row]), lane ? laneTop(lane) + lane.height / 2 : AXIS];
+  if (type === "hold") return [x(locks.start[row]), lane ? locksTop(lane) : AXIS];
+  if (type === "interval") return [x(intervals.start[row]), intervalY(row) ?? AXIS];
+  if (type === "note") return [x(notes.at[row]), noteY(row) ?? AXIS];
   return [x(state.cursor), AXIS + 10];
 }
