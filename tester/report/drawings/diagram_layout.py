@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass
+from itertools import pairwise
 from typing import NamedTuple
 
 from msgspec.structs import replace
@@ -102,6 +103,19 @@ class Layout:
     def is_arrow(self, row: Row) -> bool:
         """A message between two hosts of the shared column cannot be drawn, so it becomes a note there."""
         return bool(row.targets) and self.places(row.targets) != self.places(row.hosts)
+
+    def shafts(self, row: Row) -> list[tuple[int, int]]:
+        """Returns the left and the right place of each part of an arrow. A part ends at each receiver."""
+        return list(pairwise(self.places((*row.hosts, *row.targets))))
+
+    def labelled_shaft(self, row: Row) -> tuple[int, int]:
+        """Returns the longest shaft that begins at the sender."""
+        [source] = self.places(row.hosts)
+        from_the_sender = [shaft for shaft in self.shafts(row) if source in shaft]
+        return max(reversed(from_the_sender), key=lambda shaft: shaft[1] - shaft[0])
+
+    def part_of(self, row: Row, place: int) -> Row:
+        return Row(row.event, [host for host in row.hosts if host in self.columns[place].hosts], row.targets)
 
     def shapes(self, row: Row) -> list[Shape]:
         """Returns the shape of each column's lane in `row`."""

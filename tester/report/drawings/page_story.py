@@ -11,8 +11,6 @@ Every label has columns of its own, in which it wraps. So no label can cover ano
 from __future__ import annotations
 
 from collections.abc import Iterator
-from itertools import pairwise
-from typing import NamedTuple
 
 from tester.base.pages.markup import Markup, tag
 from tester.report.drawings.diagram_layout import Layout, Row
@@ -22,17 +20,6 @@ MOST_COLUMNS = 7
 """Gives each server of the largest Raft tests its own lane. More would not fit beside the code on a laptop."""
 
 _NOT_IN_THE_JOURNAL = frozenset({Kind.CHANGE, Kind.FOLD, Kind.REPEAT})
-
-
-class _Shaft(NamedTuple):
-    """A part of an arrow, between the lanes with the numbers `tail` and `head`."""
-
-    tail: int
-    head: int
-
-    @property
-    def length(self) -> int:
-        return abs(self.head - self.tail)
 
 
 def story_html(story: Story) -> Markup:
@@ -111,16 +98,11 @@ def _lanes(layout: Layout, row: Row) -> Iterator[Markup]:
 def _arrow(layout: Layout, row: Row) -> Iterator[Markup]:
     """Yields a shaft up to each receiver. The longest one that begins at the sender carries the label."""
     [source] = layout.places(row.hosts)
-    targets = layout.places(row.targets)
-    leftwards = [source, *(place for place in reversed(targets) if place < source)]
-    rightwards = [source, *(place for place in targets if place > source)]
-    shafts = [_Shaft(*ends) for ends in (*pairwise(rightwards), *pairwise(leftwards))]
-    labelled = max(shafts, key=lambda shaft: (shaft.tail == source, shaft.length))
-    for shaft in shafts:
-        label = _label(layout, row) if shaft == labelled else ""
-        direction = "rightwards" if shaft.head > shaft.tail else "leftwards"
-        columns = _columns(_line_of(min(shaft)), _line_of(max(shaft)))
-        start = tag("i", class_="sender") if shaft.tail == source else ""
+    for shaft in layout.shafts(row):
+        label = _label(layout, row) if shaft == layout.labelled_shaft(row) else ""
+        direction = "rightwards" if shaft[0] >= source else "leftwards"
+        start = tag("i", class_="sender") if source in shaft else ""
+        columns = _columns(*map(_line_of, shaft))
         yield tag("div", start, label, tag("i", class_="tip"), class_=f"arrow {direction}", style=columns)
 
 
@@ -131,8 +113,7 @@ def _notes(layout: Layout, row: Row) -> Iterator[Markup]:
         yield _single_note(layout, row, places[0])
         return
     for place in places:
-        hosts = [host for host in row.hosts if host in layout.columns[place].hosts]
-        yield tag("div", _label(layout, Row(row.event, hosts, row.targets)), class_="note", style=_own_columns(place))
+        yield tag("div", _label(layout, layout.part_of(row, place)), class_="note", style=_own_columns(place))
 
 
 def _single_note(layout: Layout, row: Row, place: int) -> Markup:

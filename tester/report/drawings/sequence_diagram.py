@@ -265,7 +265,7 @@ class _Wide(_Drawing):
         """Asks for the room in which the text of `row` takes at most `most_lines` lines."""
         room = _room_for(self.layout.label(row), most_lines)
         if self.layout.is_arrow(row):  # the label stands on a shaft, which may cross several gaps
-            left, right = self._labelled_shaft(row)
+            left, right = self.layout.labelled_shaft(row)
             return [Wish(range(left + 1, right + 1), room + _AROUND_A_LABEL)]
         places = self.layout.places(row.hosts)
         if self._has_notes_beside:  # the note has only the gap to the right of its lane
@@ -311,7 +311,7 @@ class _Wide(_Drawing):
     def _note(self, row: Row) -> Iterator[_Line]:
         places = self.layout.places(row.hosts)
         rooms = [self._room_of(place, is_alone=len(places) == 1) for place in places]
-        labels = (self.layout.label(self._part_of(row, place)) for place in places)
+        labels = (self.layout.label(self.layout.part_of(row, place)) for place in places)
         parts = [_wrapped(label, len(room)) for label, room in zip(labels, rooms, strict=True)]
         for number in range(max(map(len, parts))):
             line = self.with_lanes(row, "" if number else row.time)
@@ -319,9 +319,6 @@ class _Wide(_Drawing):
                 if number < len(own):
                     line.centre(own[number], _style_of(row.event), self.lanes[place], room)
             yield line
-
-    def _part_of(self, row: Row, place: int) -> Row:
-        return Row(row.event, [host for host in row.hosts if host in self.layout.columns[place].hosts], row.targets)
 
     def _room_of(self, place: int, *, is_alone: bool) -> range:
         """Returns the columns that a note may use. They reach almost to the next lanes, unless those have notes too."""
@@ -339,7 +336,7 @@ class _Wide(_Drawing):
     def _arrow(self, row: Row) -> Iterator[_Line]:
         """A label begins on its arrow, where it leaves some of the shaft on both sides. The rest stands below."""
         label, style = self.layout.label(row), _style_of(row.event)
-        left, right = (self.lanes[place] for place in self._labelled_shaft(row))
+        left, right = (self.lanes[place] for place in self.layout.labelled_shaft(row))
         points_right = left == self.lanes[self.layout.places(row.hosts)[0]]
         shaft = range(left + 1, right - 1) if points_right else range(left + 2, right)
         middle = (shaft.start + shaft.stop) // 2
@@ -359,13 +356,6 @@ class _Wide(_Drawing):
             line = self.with_lanes(row)
             line.centre(f" {part} ", style, middle, room)
             yield line
-
-    def _labelled_shaft(self, row: Row) -> tuple[int, int]:
-        """Returns the places of the left and the right end of the longest shaft between the sender and a head."""
-        [source] = self.layout.places(row.hosts)
-        shafts = pairwise(sorted({source, *self.layout.places(row.targets)}))
-        from_the_sender = [shaft for shaft in shafts if source in shaft]
-        return max(reversed(from_the_sender), key=lambda shaft: shaft[1] - shaft[0])
 
 
 class _Narrow(_Drawing):
