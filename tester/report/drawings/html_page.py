@@ -32,7 +32,7 @@ from tester.judge.linearizability import LINEARIZABLE, SERIALIZABLE, time_of_fai
 from tester.judge.recoverable import OF_SAVES
 from tester.porcupine.evidence.explain import explanation_in_seconds
 from tester.porcupine.evidence.linearization_info import LinearizationInfo
-from tester.porcupine.model import Model, NondeterministicModel
+from tester.porcupine.model import Model
 from tester.report.causes.chain import Link
 from tester.report.drawings.page_calls import calls_html
 from tester.report.drawings.page_cause import NO_CAUSE, PageCause, cause_of
@@ -79,7 +79,7 @@ def page_html(
     title: str,
     verdict: Verdict | None = None,
     facts: Mapping[str, str] = MappingProxyType({}),
-    operations_verdict: tuple[Model | NondeterministicModel, LinearizationInfo] | None = None,
+    operations_verdict: tuple[Model, LinearizationInfo] | None = None,
     cause: PageCause = NO_CAUSE,
     recording: Recording | None = None,
     picture: Picture | None = None,

@@ -19,7 +19,7 @@ from labrpc.base.host_names import host_order, host_title, is_clerk
 from labrpc.base.verdict import Verdict
 from tester.base.text import shortened
 from tester.porcupine.evidence.linearization_info import LinearizationInfo
-from tester.porcupine.model import Model, NondeterministicModel
+from tester.porcupine.model import Model
 from tester.report.causes.lock_holds import holds_of
 from tester.report.culprit import blamed_calls
 from tester.report.drawings.page_linearization import order_of
@@ -40,7 +40,7 @@ def data_of(
     *,
     verdict_at: int | None = None,
     verdict: Verdict | None = None,
-    operations_verdict: tuple[Model | NondeterministicModel, LinearizationInfo] | None = None,
+    operations_verdict: tuple[Model, LinearizationInfo] | None = None,
     picture: Picture | None = None,
 ) -> dict[str, Any]:
     """Returns the page's data, ready for JSON.

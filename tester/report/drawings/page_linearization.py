@@ -13,7 +13,7 @@ from typing import Any
 from tester.base.text import shortened
 from tester.judge.history_clock import CallFinder
 from tester.porcupine.evidence.linearization_info import LinearizationInfo
-from tester.porcupine.model import Model, NondeterministicModel
+from tester.porcupine.model import Model
 from tester.porcupine.operation_timeline import Operation
 from tester.trace.message_text import words
 from tester.trace.run_elements import Call
@@ -22,17 +22,13 @@ _MOST_CHARACTERS = 240
 """Longer descriptions of a state are cut off."""
 
 
-def order_of(
-    model: Model | NondeterministicModel, info: LinearizationInfo, calls: Sequence[Call], end: int
-) -> dict[str, Any]:
+def order_of(model: Model, info: LinearizationInfo, calls: Sequence[Call], end: int) -> dict[str, Any]:
     """Returns the page's columns about the linearization, with one row for each operation that the checker saw.
 
     Args:
         calls: the run's calls. An operation is found among them by its client and the time of its call.
         end: the run's end in ns, for operations that never returned.
     """
-    if isinstance(model, NondeterministicModel):
-        model = model.to_model()
     finder, numbers = CallFinder(calls), {id(call): number for number, call in enumerate(calls)}
     columns: dict[str, list[Any]] = {name: [] for name in ("call", "place", "of", "deadline", "state", "partition")}
     for partition, operations in enumerate(info.partitions):

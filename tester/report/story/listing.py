@@ -146,12 +146,8 @@ def events_of(
 # ------------------------------------------------------------------ Raft's state
 
 
-def role_changes(trace: RunTrace) -> Iterator[StoryEvent]:
-    """Yields an event whenever a server becomes a candidate or a leader, and when a leader becomes a follower."""
-    return (change.event() for change in _listed_changes(trace))
-
-
-def _listed_changes(trace: RunTrace) -> list[RoleChange]:
+def listed_changes(trace: RunTrace) -> list[RoleChange]:
+    """Returns the changes in which a server becomes a candidate or a leader, or a leader becomes a follower."""
     return [change for change in role_changes_in(trace) if change.is_news and change.order > trace.left_out]
 
 
@@ -159,7 +155,7 @@ def _roles(trace: RunTrace) -> Iterator[StoryEvent]:
     """A listing hides the heartbeats. So a candidate's event says when the last one came, to show an early election."""
     arrivals = _arrivals_from_leaders(trace)
     told: set[int] = set()
-    for change in _listed_changes(trace):
+    for change in listed_changes(trace):
         event = change.event()
         count = bisect_right(arrivals[event.host], event.order, key=lambda arrival: arrival.order)
         last = arrivals[event.host][count - 1] if count else None

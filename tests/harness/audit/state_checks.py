@@ -27,7 +27,8 @@ def examine(failure: Failure, audit: Audit) -> None:
             states = witness.states(shown.host, shown.at)
             audit.add(Check.CHART, any(_is_state(shown, state) for state in states), (shown, states))
     _examine_lanes(failure, audit)
-    listed_rows = [*listing.role_changes(report.trace), *listing.commits(report.trace)] if report.trace.is_whole else []
+    role_rows = [change.event() for change in listing.listed_changes(report.trace)]
+    listed_rows = [*role_rows, *listing.commits(report.trace)] if report.trace.is_whole else []
     for row in (*report.story.events, *listed_rows):
         if row.kind == Kind.ROLE:
             audit.add(*_judge_role_row(failure, row), row)
