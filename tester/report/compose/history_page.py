@@ -11,7 +11,7 @@ from tester.porcupine import LinearizationInfo
 from tester.porcupine.search.contradiction import contradiction_of_the_culprit, find_contradiction
 from tester.porcupine.visualize import FailedTest, history_html
 from tester.report.compose.report import Report
-from tester.report.culprit import blamed_calls
+from tester.report.subjects.culprit import blamed_calls
 from tester.trace.run_elements import Call, RunTrace
 
 

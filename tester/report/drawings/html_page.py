@@ -106,7 +106,9 @@ def page_html(
     if names.legend:  # the chart and its search have the ids themselves
         facts = {**facts, "names": names.legend}
     verdict_at = None if verdict is None else min(time_of_failure(verdict) or trace.end, trace.end)
-    data = data_of(trace, verdict_at=verdict_at, verdict=verdict, operations_verdict=operations_verdict, picture=picture)
+    data = data_of(
+        trace, verdict_at=verdict_at, verdict=verdict, operations_verdict=operations_verdict, picture=picture
+    )
     data |= {"cause": cause_of(cause, verdict, recording), "code": code_of(recording, data["hosts"])}
     data["is_about_saves"] = verdict is not None and verdict.breaks(*OF_SAVES)
     data["disputed"] = verdict and {"index": verdict.index}

@@ -21,11 +21,11 @@ from tester.base.text import shortened
 from tester.porcupine.evidence.linearization_info import LinearizationInfo
 from tester.porcupine.model import Model
 from tester.report.causes.lock_holds import holds_of
-from tester.report.culprit import blamed_calls
 from tester.report.drawings.page_linearization import order_of
 from tester.report.drawings.page_states import log_changes, role_bars
 from tester.report.drawings.pictures.logs import term_colours
 from tester.report.drawings.pictures.picture import Picture
+from tester.report.subjects.culprit import blamed_calls
 from tester.trace.message_text import KINDS, call_text, fields_of, kind_of, label_of, loss_text, words
 from tester.trace.run_elements import Band, Call, Message, RunTrace
 

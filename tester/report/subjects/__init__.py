@@ -7,7 +7,8 @@ of all senders:
                                       +--> Subject.changes   the calls of the code section
     verdict --choice.py--> its kind --+--> Subject.table()   the picture
 
-subject.py has the mechanism. Each other module describes one kind of subject. All of them read only the journal.
+subject.py has the mechanism, and culprit.py says which operation is blamed. Each other module describes one kind of
+subject. All of them read only the journal.
 
 Within `tester.report`, this folder may import only the layers from `clues` down.
 """

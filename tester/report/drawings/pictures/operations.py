@@ -22,8 +22,8 @@ from labrpc.wire.codec import Record
 from tester.base.text import seconds
 from tester.judge.linearizability import rival_events
 from tester.report.causes.named_events import last_timeout
-from tester.report.culprit import blamed_calls
 from tester.report.drawings.pictures.picture import INDENT, WRONG, Picture, Scene, legend_lines
+from tester.report.subjects.culprit import blamed_calls
 from tester.trace.message_text import call_text, request_text, result_text, words
 from tester.trace.packet_text import SOCKET
 from tester.trace.run_elements import Call, Message

@@ -13,7 +13,8 @@ from labrpc.base.verdict import Verdict
 from tester.judge.history_clock import CallFinder
 from tester.porcupine.evidence.explain import named_in
 from tester.porcupine.evidence.linearization_info import LinearizationInfo
-from tester.trace.run_elements import Call, Message, RunTrace
+from tester.report.subjects.traffic import exchanges_in
+from tester.trace.run_elements import Call, RunTrace
 
 
 def blamed_calls(trace: RunTrace, verdict: Verdict | None, info: LinearizationInfo | None = None) -> list[Call]:
@@ -45,20 +46,9 @@ def _named_by(verdict: Verdict, trace: RunTrace) -> list[Call]:
 
 
 def _behind_messages(verdict: Verdict, trace: RunTrace, info: LinearizationInfo) -> list[Call]:
-    """Returns nothing unless the blamed event belongs to an operation, because the first result counts as the culprit."""
-    events = {verdict.blamed_event, *verdict.events}
-    calls = [*filter(None, map(CallFinder(trace.calls).call_of, chain.from_iterable(info.partitions)))]
-    call_by_event: dict[int, Call] = {}
-    for message in trace.messages.values():
-        request = trace.messages.get(message.reply_to, message)
-        for event in events.intersection((message.order, *message.arrival_orders)):
-            call_by_event |= {event: call for call in calls if _has_sent(call, request)}
-    if verdict.blamed_event not in call_by_event:
-        return []
-    named = (call_by_event[verdict.blamed_event], *call_by_event.values())
-    return list({call.order: call for call in named}.values())
-
-
-def _has_sent(call: Call, request: Message) -> bool:
-    is_unfinished = call.end is None or request.order < call.end_order
-    return call.host == request.source and call.order < request.order and is_unfinished
+    """Returns nothing unless the blamed event belongs to an operation, because the first call counts as the culprit."""
+    operations = {id(call) for call in map(CallFinder(trace.calls).call_of, chain.from_iterable(info.partitions))}
+    exchanges = [each for each in exchanges_in(trace, trace.events) if each.call and id(each.call) in operations]
+    blamed = [each for each in exchanges if each.includes(verdict.blamed_event)]
+    named = [each for each in exchanges if any(map(each.includes, verdict.events))] if blamed else []
+    return list({each.call.order: each.call for each in (*blamed, *named) if each.call}.values())
