@@ -1,4 +1,4 @@
-// Unpacks the run's data, which page_data.py has made, into typed arrays. This script and those after it are the
+// Unpacks the run's data, which page_data.py has made, into columns. This script and those after it are the
 // body of `showRun(data)`.
 
 stopListening();
@@ -35,32 +35,24 @@ function lasting(table) {
   return { ...table, ...ordersOf(table), count: start.length, start, end };
 }
 
+const [ARRIVED, LOST, UNDERWAY] = [0, 1, 2];
 const messages = (() => {
   const m = data.messages;
-  const count = m.sent.length;
   const sent = summed(m.sent);
-  const end = new Float64Array(count); // when it arrived or was lost; the run's end if neither happened
-  const state = new Uint8Array(count); // ARRIVED, LOST, UNDERWAY
-  const request = new Int32Array(count).fill(-1);
-  const replies = new Map(); // request -> its replies: two, if it arrived twice
-  for (let i = 0; i < count; i++) {
-    end[i] = m.took[i] === null ? END : sent[i] + m.took[i];
-    state[i] = m.took[i] === null ? 2 : m.lost[i] ? 1 : 0;
-    if (m.request[i]) {
-      request[i] = i - m.request[i];
-      if (!replies.has(request[i])) replies.set(request[i], []);
-      replies.get(request[i]).push(i);
-    }
-  }
+  // When it arrived or was lost, or else the end of the run.
+  const end = sent.map((time, i) => (m.took[i] === null ? END : time + m.took[i]));
+  const state = Uint8Array.from(m.lost, (lost, i) => (m.took[i] === null ? UNDERWAY : lost ? LOST : ARRIVED));
+  const request = Int32Array.from(m.request, (distance, i) => (distance ? i - distance : -1));
+  const replies = Map.groupBy(request.keys(), (i) => request[i]); // a request has two if it arrived twice
   const again = new Map();
   const last = end.slice(); // when it arrived for the last time
   for (const [place, took] of m.again) {
     if (!again.has(place)) again.set(place, []);
     again.get(place).push(last[place] = sent[place] + took);
   }
-  return { ...m, ...ordersOf(m), count, sent, end, last, state, request, replies, again, unread: new Set(m.unread) };
+  const unread = new Set(m.unread);
+  return { ...m, ...ordersOf(m), count: sent.length, sent, end, last, state, request, replies, again, unread };
 })();
-const [ARRIVED, LOST, UNDERWAY] = [0, 1, 2];
 const KINDS = data.message_kinds;
 
 const notes = { ...data.notes, count: data.notes.at.length, at: summed(data.notes.at), order: summed(data.notes.order) };
@@ -87,35 +79,21 @@ const noteTimes = noteRows.map((rows) => picked(notes.at, rows));
 const callRows = byHost(calls.host);
 const callTimes = callRows.map((rows) => picked(calls.start, rows));
 
-const roles = (() => {
-  const starts = summed(data.roles.start);
-  const orders = summed(data.roles.order);
-  return byHost(data.roles.host).map((rows) => ({
-    start: picked(starts, rows),
-    order: picked(orders, rows),
-    end: Float64Array.from(rows, (_, nth) => starts[rows[nth + 1]] ?? data.end),
-    role: Array.from(rows, (row) => data.roles.role[row]),
-    term: Array.from(rows, (row) => data.roles.term[row]),
-    text: Array.from(rows, (row) => texts[data.roles.text[row]]),
-  }));
-})();
+/** Splits a table into one table for each host. */
+function splitByHost(table) {
+  const columnsOf = (rows) => Object.entries(table).map(([name, values]) => [name, picked(values, rows, Array)]);
+  return byHost(table.host).map((rows) => Object.fromEntries(columnsOf(rows)));
+}
 
-const progress = (() => {
-  const at = summed(data.progress.at);
-  return byHost(data.progress.host).map((rows) => ({
-    at: picked(at, rows),
-    applied: picked(data.progress.applied_index, rows),
-  }));
-})();
+const roles = splitByHost({ ...data.roles, start: summed(data.roles.start), order: summed(data.roles.order) });
+for (const all of roles) {
+  all.end = all.start.map((_, nth) => all.start[nth + 1] ?? data.end);
+  all.text = all.text.map((text) => texts[text]);
+}
 
-const logChanges = (() => {
-  const at = summed(data.logs.at);
-  return byHost(data.logs.host).map((rows) => ({
-    at: picked(at, rows),
-    log: picked(data.logs.log, rows, Array),
-    commit: picked(data.logs.commit, rows, Array),
-  }));
-})();
+const progress = splitByHost({ ...data.progress, at: summed(data.progress.at) });
+const { colours: termColours, ...logRows } = data.logs;
+const logChanges = splitByHost({ ...logRows, at: summed(logRows.at) });
 
 const { bands, order } = data;
 for (const band of bands) band.host = band.hosts.length ? band.hosts[0] : -1; // -1: it is about the whole network
@@ -131,7 +109,7 @@ function roleAt(host, time) {
   return at < 0 ? null : { role: all.role[at], term: all.term[at] };
 }
 
-const appliedAt = (host, time) => progress[host].applied[lastUpTo(progress[host].at, time)] ?? null;
+const appliedAt = (host, time) => progress[host].applied_index[lastUpTo(progress[host].at, time)] ?? null;
 const commitAt = (host, time) => logChanges[host].commit[lastUpTo(logChanges[host].at, time)] ?? null;
 
 /**

@@ -4,18 +4,8 @@ const [SENT, ARRIVAL, LOSS, ROLE_BEGINS, NOTE, CALLED, RETURNED, BAND_BEGINS, BA
   = [0, 1, 2, 3, 4, 5, 6, 7, 8, 9, 10];
 
 const events = (() => {
-  const at = [];
-  const order = [];
-  const type = [];
-  const row = [];
-  const host = [];
-  const add = (time, number, what, which, where) => {
-    at.push(time);
-    order.push(number);
-    type.push(what);
-    row.push(which);
-    host.push(where);
-  };
+  const all = [];
+  const add = (time, number, type, row, host) => all.push({ at: time, order: number, type, row, host });
   for (let i = 0; i < messages.count; i++) {
     if (messages.state[i] === ARRIVED) add(messages.end[i], messages.endOrder[i], ARRIVAL, i, messages.to[i]);
     if (messages.state[i] === LOST) add(messages.end[i], messages.endOrder[i], LOSS, i, messages.from[i]);
@@ -44,14 +34,15 @@ const events = (() => {
   });
   // Sendings come last. A vote request also makes its sender a candidate, and that must be listed before the request.
   for (let i = 0; i < messages.count; i++) add(messages.sent[i], messages.order[i], SENT, i, messages.from[i]);
-  const sorted = Int32Array.from(at.keys()).sort((a, b) => at[a] - at[b] || order[a] - order[b] || a - b);
+  all.sort((a, b) => a.at - b.at || a.order - b.order);
+  const column = (name, kind) => kind.from(all.map((event) => event[name]));
   return {
-    count: at.length,
-    at: picked(at, sorted),
-    order: picked(order, sorted),
-    type: picked(type, sorted, Uint8Array),
-    row: picked(row, sorted, Int32Array),
-    host: picked(host, sorted, Int32Array),
+    count: all.length,
+    at: column("at", Float64Array),
+    order: column("order", Float64Array),
+    type: column("type", Uint8Array),
+    row: column("row", Int32Array),
+    host: column("host", Int32Array),
   };
 })();
 

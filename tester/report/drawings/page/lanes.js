@@ -67,10 +67,7 @@ function drawRoleTexts(c, lane) {
 
 // -------------------------------------------------------------- faults
 
-const FAULT_WORDS = {
-  disconnected: () => "disconnected: reaches nobody",
-  paused: () => "paused",
-};
+const FAULT_WORDS = { disconnected: "disconnected: reaches nobody", paused: "paused" };
 
 function groupWords(host, group) {
   const others = group.filter((peer) => peer !== host && isServer(peer)).map(shortName);
@@ -116,12 +113,12 @@ function drawNetwork(c, lane) {
     setText(c, colours.fault, 11, 600);
     if (wide > 22) labelBetween(c, bandText(band), left + 6, right - 2, y + BAND / 2 - 1);
   }
-  drawMarks(c, runNotes, picked(notes.at, runNotes), top + rowEnds.length * BAND + BAND / 2 - 1);
+  drawMarks(c, runNotes, picked(notes.at, runNotes), marksY(lane));
 }
 
 function bandText(band) {
   if (band.text) return band.text;
-  if (band.host >= 0) return (FAULT_WORDS[band.kind] || (() => `${band.kind} ${band.detail}`))(band);
+  if (band.host >= 0) return FAULT_WORDS[band.kind] ?? `${band.kind} ${band.detail}`;
   if (band.kind === "partition") {
     return `partition ${band.groups.map((group) => group.map(shortName).join(" ") || "nobody").join("  |  ")}`;
   }
@@ -197,13 +194,13 @@ function drawServerCalls(c, lane) {
   }
 }
 
-/** The y coordinate of the notes in a host's lane. */
-const marksY = (lane) =>
-  laneTop(lane) + (isServer(lane.host) ? Math.min(3 + ROLE + MARKS / 2, lane.height - 1) : CLERK - 2);
+/** Returns the y coordinate of the notes in a lane. Those of the whole run stand below the network's faults. */
+function marksY(lane) {
+  if (lane.host < 0) return laneTop(lane) + 3 + rowEnds.length * BAND + BAND / 2 - 1;
+  return laneTop(lane) + (isServer(lane.host) ? Math.min(3 + ROLE + MARKS / 2, lane.height - 1) : CLERK - 2);
+}
 
-const noteY = (note) => {
+function noteY(note) {
   const lane = notes.host[note] < 0 ? lanes[0] : laneOf[notes.host[note]];
-  if (!lane) return null;
-  if (notes.host[note] < 0) return laneTop(lane) + 3 + rowEnds.length * BAND + BAND / 2 - 1;
-  return marksY(lane);
-};
+  return lane ? marksY(lane) : null;
+}

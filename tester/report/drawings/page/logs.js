@@ -37,7 +37,7 @@ function indicesOf(rows) {
 function entryCell({ terms, snapshot, commit }, index) {
   if (index === null || index >= terms.length) return node("td");
   const made = node("td", terms[index] || (index <= snapshot ? "" : "?"), "entry");
-  made.classList.add(`on-${data.logs.colours[terms[index]]}`);
+  made.classList.add(`on-${termColours[terms[index]]}`);
   made.classList.toggle("disputed", index === data.disputed?.index);
   made.classList.toggle("unknown", !terms[index] && index > snapshot);
   made.classList.toggle("compacted", index <= snapshot);

@@ -30,10 +30,8 @@ function buildFilters() {
   const buttons = [];
   for (const [filter, name, colour] of FILTERS) {
     if (!isInRun(filter)) continue;
-    const button = node("button", "");
-    button.type = "button";
+    const button = choice("", null, FILTER_TITLES[filter]);
     button.dataset.filter = filter;
-    button.title = FILTER_TITLES[filter];
     button.setAttribute("aria-pressed", String(shown[filter]));
     if (colour) {
       const sample = node("i", "", filter === "reply" ? "reply" : "");
