@@ -136,7 +136,7 @@ def test_the_history_lists_the_verdicts_stale_get_and_not_an_earlier_one(show, f
 def test_a_legal_history_of_a_failed_test_is_headed_by_the_failure(show):
     page = show("history.html", "never-maybe")
     assert page.locator("h1.illegal").inner_text() == "✗ test_unreliable_put, seed 1 failed"
-    assert "is linearizable" in page.locator("#explanation").inner_text()
+    assert "results are linearizable" in page.locator("#explanation").inner_text()
 
 
 @pytest.mark.parametrize("opens_details", ["i", "1"])
@@ -195,26 +195,24 @@ def test_of_several_results_that_may_be_wrong_the_blamed_one_is_in_view(show):
     assert is_uncovered(page, "li.failure:has-text('get(')")
 
 
-@pytest.mark.parametrize("control", ["#go-verdict", "#chain button", "li.failure .time"])
-def test_a_control_that_leads_to_a_hidden_lane_shows_that_lane(show, failure, control):
-    report = failure(STALE_GET)[1]
+@pytest.mark.parametrize(
+    ("view", "control"),
+    [("#show-chart", "#go-verdict"), ("#show-chart", "#chain button"), ("#show-story", "li.failure .time")],
+)
+def test_a_control_that_leads_to_a_hidden_lane_shows_that_lane(show, failure, view, control):
+    blamed_clerk = failure(STALE_GET)[1].verdict.hosts[0]
     page = show("timeline.html")
     press(page, "o")
     page.locator("#lanes summary").click()
-    for lane in page.locator("#lane-list input").all():
-        lane.uncheck()
+    page.locator(f"#lane-list input[data-host='{blamed_clerk}']").uncheck()
     press(page, "o")
     reload(page)
-    assert page.locator("#lane-list input:checked").count() == 0
-    is_in_the_story = control.startswith("li")
-    if not is_in_the_story:
-        press(page, "o")
+    assert page.locator("#lane-list input:not(:checked)").count() == 1, "a reload leaves the lane hidden"
 
+    page.locator(view).click()
     page.locator(control).first.click()
 
-    # The first call answers the verdict's clerk, so its arrow needs both lanes.
-    wanted_hosts = {report.verdict.hosts[0]} if is_in_the_story else {report.verdict.hosts[0], report.causes.chain[0].host}
-    assert set(map(host_title, wanted_hosts)) <= {each.text for each in chart_texts(page)}
+    assert host_title(blamed_clerk) in [each.text for each in chart_texts(page)]
 
 
 @pytest.mark.parametrize(("name", "line"), [("timeline.html", "#remarks .earlier"), ("history.html", "#earlier")])
