@@ -5,8 +5,14 @@ const WIDEST_CALLOUT = 330; // px
 
 const isMarked = (operation) => operation === state.hovered || operation === state.kept;
 
+/** Without a contradiction, only the culprit is called wrong. The failure's other operations just get a red frame. */
 function look(operation) {
-  if (state.part.accused.includes(operation)) return LOOKS.culprit;
+  if (!state.part.accused.includes(operation)) return lookInTheOrder(operation);
+  if (data.contradiction || operation === state.part.culprit) return LOOKS.culprit;
+  return { ...lookInTheOrder(operation), edge: "bad", dash: [], isStrong: true };
+}
+
+function lookInTheOrder(operation) {
   if (state.order && state.order.place[operation] >= 0) return LOOKS.placed;
   return state.order && state.order.refused.has(operation) ? LOOKS.refused : LOOKS.rest;
 }

@@ -212,7 +212,7 @@ function showFailure({ title, verdict: text, is_about_the_history: isExplained, 
     unknown: OTHERWISE.unknown,
   };
   element("explanation").textContent = findings[verdict];
-  if (!data.contradiction) element("accused").textContent = "involved in the failure";
+  if (!data.contradiction) element("accused").textContent = "the culprit; a red frame means involved in the failure";
 }
 
 function keepSettings() {

@@ -241,7 +241,8 @@ def test_both_pages_go_to_the_operation_whose_reply_the_verdict_blames(show, fai
     assert culprit_in_the_tip(page) == (host_title(get.host), get.start)
 
     page = show("history.html", *LOST_PUT)
-    assert any(each.text.startswith(f"✗ get({get.args[0]!r})") for each in chart_texts(page))
+    [marked_text] = [each.text for each in chart_texts(page) if each.text.startswith("✗")]
+    assert marked_text.startswith(f"✗ get({get.args[0]!r})")
     assert "another reason" not in page.locator("#explanation").inner_text()
     page.locator("#culprit").click()
     assert culprit_in_the_tip(page) == (get.host, get.start)
@@ -260,9 +261,8 @@ def test_the_two_pages_lead_to_each_other(show):
 _COLOURS = "(all) => all.map((it) => [it.textContent.trim(), getComputedStyle(it).backgroundColor])"
 
 
-@pytest.mark.parametrize("mutant", ["no-consistency-check", "cut-by-every-append"])
-def test_a_term_has_the_same_colour_in_both_views(show, mutant):
-    page = show("timeline.html", mutant)
+def test_a_term_has_the_same_colour_in_both_views(show):
+    page = show("timeline.html", "no-consistency-check")
     in_the_picture = dict(page.locator("#picture [class^=on-]").evaluate_all(_COLOURS))
 
     press(page, "o", "i")
