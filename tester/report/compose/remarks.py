@@ -62,7 +62,7 @@ def relevant_remarks(
     if race := deciding_race(causes, races):
         remarks.append(Remark("clue", describe(race)))
     named_places = {verdict.place, *(clue.place for clue in clues)}.union(*(finding.places for finding in findings))
-    held_locks = [warning for warning in warnings if warning.rule == RPC_UNDER_LOCK][:1]
+    held_locks = [warning for warning in warnings if warning.rule == RPC_UNDER_LOCK]
     warnings = [warning for warning in warnings if not (warning.place and warning.place in named_places)]
     warnings = [warning for warning in warnings if not _repeats(warning, verdict) and warning.rule != RPC_UNDER_LOCK]
     remarks += map(_remark_of, _ranked(warnings, causes, verdict)[:1])

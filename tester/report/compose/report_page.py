@@ -9,14 +9,11 @@ from tester.report.compose.report import Report
 from tester.report.drawings.html_page import page_html
 from tester.report.drawings.page_cause import PageCause
 
-_OF_A_HELD_LOCK = "rpc-under-lock", "wait-under-lock"
-
 
 def page_cause(report: Report) -> PageCause:
-    """Returns the cause, with the terminal's remarks. A lock that is held during a call can explain any delay."""
+    """Returns the cause, with the terminal's remarks."""
     remarks = [(remark.title, remark.text) for remark in (*report.obstacles, *report.remarks)]
-    remarks += (("warning", warning.text) for warning in report.last_warnings if warning.rule in _OF_A_HELD_LOCK)
-    return replace(PageCause.of(report.causes, report.races, report.story), remarks=list(dict.fromkeys(remarks)))
+    return replace(PageCause.of(report.causes, report.races, report.story), remarks=remarks)
 
 
 def pages_of(report: Report, title: str | None = None) -> dict[str, bytes]:

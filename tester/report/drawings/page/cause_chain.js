@@ -1,5 +1,5 @@
-// The buttons that walk the chain, and the remarks, findings and data races below the verdict. Each button leads to a "stop" of
-// page_cause.py, whose statements the code panel then shows.
+// The buttons that walk the chain, and the remarks, findings and data races below the verdict. Each button leads to a
+// "stop" of page_cause.py, whose statements the code panel then shows.
 
 const stopsOf = (notices) => notices.flatMap((notice) => notice.stops);
 
