@@ -78,7 +78,12 @@ def overdue_acquire(host: Kernel, lock: Any) -> None:
     waiter = thread_title(thread_name(me))
     text = f"{waiter} has waited {LOCK_WAIT_LIMIT_NS / 1e9:g} s for {lock_name(host, lock)}{held}"
     kind = "wait-under-lock" if host.is_project else "deadlock"
-    host.report(kind, text, where(host, me), describe_threads(host), is_long_wait=True)
+    # Only a line's first report can fail the run or become a warning. If the test allows long waits, hundreds of
+    # threads may queue at that line, and each of them would describe all the others.
+    site = where(host, me)
+    detail = "" if site in host.long_wait_sites else describe_threads(host)
+    host.long_wait_sites.add(site)
+    host.report(kind, text, site, detail, is_long_wait=True)
 
 
 def _describe_missing_release(host: Kernel, lock: Any) -> str:

@@ -82,6 +82,9 @@ class Kernel(CodeHost, Protocol):
     def may_hold_at_start(self, place: Hashable) -> None:
         """May hold the running thread, which is about to begin. `place` stands for the lines that have made it."""
 
+    long_wait_sites: set[str]
+    """The lines of the code under test at which a long wait for a lock has been reported."""
+
     # -------------------------------------------------------------- time
 
     late_steps: int

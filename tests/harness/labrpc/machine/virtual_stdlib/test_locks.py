@@ -214,6 +214,24 @@ def test_a_lock_that_is_waited_for_too_long_is_reported_with_its_holder(run: Run
     assert outcome.reports[0].at == pytest.approx(2.5 * SECOND, rel=1e-4)
 
 
+def test_only_the_first_long_wait_at_a_line_describes_all_threads(run: Run) -> None:
+    outcome = run(
+        """
+        import threading, time
+        lock = threading.Lock()
+        def work():
+            with lock:
+                pass
+        with lock:
+            for _ in range(3):
+                threading.Thread(target=work).start()
+            time.sleep(5)
+        """,
+        expects_reports=True,
+    )
+    assert [bool(report.detail) for report in outcome.reports] == [True, False, False]
+
+
 def test_a_cycle_that_a_timeout_breaks_is_not_a_deadlock(run: Run) -> None:
     outcome = run(
         """
