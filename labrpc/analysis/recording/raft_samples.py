@@ -104,6 +104,11 @@ class RaftSampler:
         """The lists at the latest anchor of each source. Another anchor in the same lists would add nothing."""
         self._read_entries = 0
 
+    @property
+    def is_calm(self) -> bool:
+        """Whether the last sample is calm; see `Sample`."""
+        return bool(self.samples) and self.samples[-1].is_calm
+
     def take(self, raft: object, at: int, order: int, *, is_calm: bool) -> None:
         """Adds a sample if anything has changed."""
         self.has_given_up |= len(self.samples) >= _MOST_SAMPLES or self._read_entries >= _MOST_READ_ENTRIES
