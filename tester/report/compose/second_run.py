@@ -11,7 +11,6 @@ import dataclasses
 import functools
 import io
 import math
-import time
 import warnings
 from array import array
 from bisect import bisect_right
@@ -20,15 +19,15 @@ from typing import NamedTuple
 
 from labrpc.analysis.recording.host import Recorder
 from labrpc.base import code_rules
-from labrpc.base.host_names import is_clerk
 from labrpc.base.verdict import Verdict
 from labrpc.errors import InvariantViolation, RunLimitExceeded
+from labrpc.virtual.clock import MILESTONE, VirtualClock
 from labrpc.wire.journal import OUTPUT
 from labrpc.wire.races import Race
 from tester.clusters.run import Enough, Plan, Run, Stretch
-from tester.clusters.shard_cluster import ShardCluster
 from tester.engine import interrupts
 from tester.engine.attempt import Attempt, execute
+from tester.engine.repetition_limit import ended_if_stuck
 from tester.engine.status import Status
 from tester.judge.applied_commands import UNCHANGED_COMMAND
 from tester.judge.data_races import NO_RACE
@@ -40,8 +39,6 @@ RECORDED_EVENTS = 10_000
 _RECORDED_WAIT_NS = 10_000_000_000
 _MOST_SYMPTOMS = 4
 _LATER_EVENTS = 1000
-_LONGEST_CPU_S = 10.0
-"""The CPU time limit of the second run, in case the code never ends. It grows by 1 ms per event of the first run."""
 
 _NOT_REPEATED = (
     NO_RACE,
@@ -107,7 +104,7 @@ def _repeat(attempt: Attempt, within_s: float | None, records: bool) -> SecondRu
     assert isinstance(error, AssertionError)
     # The judge can let a run go on after a violation, but a test cannot go on after its own assertion has failed.
     carries_on = isinstance(error, InvariantViolation)
-    plan = dataclasses.replace(run.plan, carries_on=carries_on, records_code=_stretch(run, error) if records else None)
+    plan = dataclasses.replace(run.plan, carries_on=carries_on, records_code=_stretch(run) if records else None)
     ending = _run_again(attempt, plan, within_s, records)
     if reason := _why_unusable(ending, run):
         return SecondRun(omissions=without_code(reason))
@@ -142,11 +139,9 @@ def _run_again(attempt: Attempt, plan: Plan, within_s: float | None, records: bo
     run = attempt.run
     options = dataclasses.replace(run.options, races="off" if records else "note")  # a recorder brings its own detector
     if within_s is None:
-        # The limit of events applies to each cluster, whereas CPU time is spent on all of them, and on their output.
         events = max(cluster.journal.length_without_output for cluster in run.clusters)
         plan = dataclasses.replace(plan, most_events=events + _LATER_EVENTS)
-        cpu_s = _LONGEST_CPU_S + sum(len(cluster.journal) for cluster in run.clusters) / 1000
-        limit = functools.partial(_limited, cpu_s=cpu_s)
+        limit = functools.partial(ended_if_stuck, first=run)
     else:
         plan = dataclasses.replace(plan, longest_s=run.clusters[-1].now + within_s)
         limit = None
@@ -157,15 +152,6 @@ def _run_again(attempt: Attempt, plan: Plan, within_s: float | None, records: bo
         has_time_limit = plan.longest_s < math.inf
         races = again.run.races_of_all_lines
         return _Ending(again.status, again.error, tolerated, has_time_limit, again.run.code_recorder, races)
-
-
-def _limited(run: Run, cpu_s: float) -> contextlib.AbstractContextManager[None]:
-    """Limits the CPU time of this process and of the child that records, if there is one."""
-
-    def used_cpu_s() -> float:
-        return time.process_time() + (run.code_recorder.child_cpu_s if run.code_recorder else 0)
-
-    return interrupts.ended_after(run, cpu_s, Enough(), clock=used_cpu_s)
 
 
 def _why_unusable(ending: _Ending, first: Run) -> str:
@@ -203,26 +189,29 @@ def _symptoms(failure: AssertionError, ending: _Ending) -> list[str]:
     return list(texts.values())[:_MOST_SYMPTOMS]
 
 
-def _stretch(run: Run, error: AssertionError) -> Stretch:
+def _stretch(run: Run) -> Stretch:
     numbers, times = array("q"), array("q")
     for number, event in enumerate(run.clusters[-1].coordinator.output.with_last_output(), 1):
         if type(event) not in OUTPUT:
             numbers.append(number)
             times.append(event.at)
-    end = _early_end(run, error) if len(times) > RECORDED_EVENTS else None
+    end = _early_end(run, times)
     count = len(times) if end is None else bisect_right(times, end)
     begin = times[count - RECORDED_EVENTS] if count > RECORDED_EVENTS else 0
     return Stretch(len(run.clusters) - 1, begin, max(numbers, default=0), numbers, end)
 
 
-def _early_end(run: Run, error: AssertionError) -> int | None:
-    """If a client of the sharded store has waited in vain, returns a time soon after its wait began, in ns.
+def _early_end(run: Run, times: Sequence[int]) -> int | None:
+    """If a call has waited long in vain, returns a time soon after its wait began. All times are in ns.
 
-    The minute of retries would otherwise fill the recording, and push out the move or the commit that blocks it.
+    Retries would otherwise fill the recording and push out what blocks the call, and polling would make it huge.
     """
-    cluster, verdict = run.clusters[-1], Verdict.of(error)
-    if not (isinstance(cluster, ShardCluster) and verdict.breaks(code_rules.CALLS_RETURN)):
+    coordinator = run.clusters[-1].coordinator
+    began, clock = coordinator.waited_since_ns, coordinator.clock
+    if began is None or not isinstance(clock, VirtualClock):
         return None
-    if not any(map(is_clerk, verdict.hosts[:1])):
+    milestones = [at for at in clock.milestones if at > began]
+    is_crowded = len(times) > RECORDED_EVENTS and times[-RECORDED_EVENTS // 2] > began
+    if not (is_crowded or len(milestones) * MILESTONE > 2 * RECORDED_EVENTS):
         return None
-    return cluster.coordinator.now - cluster.clerks.patience_ns + _RECORDED_WAIT_NS
+    return min([began + _RECORDED_WAIT_NS, *milestones[RECORDED_EVENTS // 2 // MILESTONE :]])

@@ -9,7 +9,6 @@ from dataclasses import dataclass, field
 from functools import cached_property
 from pathlib import Path
 from typing import Any
-from unittest import mock
 
 from benchmarks.mutant_reports import catches
 from tester.clusters.run import Options, Run
@@ -27,9 +26,6 @@ from tests.harness.conftest import ROOT
 
 CATCHES = catches(ROOT)
 """Mutant -> the test and the seed that catch it."""
-
-_RECORDING_CPU_S = 60.0
-"""Replaces the students' limit, which some recordings exceed only at times, so that the audit always sees them."""
 
 
 @dataclass(frozen=True)
@@ -74,7 +70,6 @@ def failure_of(solution: Path, test: str, seed: int) -> Iterator[Failure | None]
 def witnessed_failures(solution: Path, test: str, seed: int) -> Iterator[list[Failure]]:
     """Runs `test` as pytest does. Yields its failure with a recording and without one, or [] if it passes."""
     with contextlib.ExitStack() as stack:
-        stack.enter_context(mock.patch("tester.report.compose.second_run._LONGEST_CPU_S", _RECORDING_CPU_S))
         with watching() as witness_of:
             made = stack.enter_context(attempt(graded_test(test), Run(seed, Options(solution=solution))))
             assess_risk(made)
