@@ -8,7 +8,7 @@ clerk.put("x", "1", 0) --call from the test--> Clerk on its host --KV.put--> ser
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from typing import TYPE_CHECKING, Any
 
 from labrpc import shard_of
@@ -239,6 +239,7 @@ class Clerks:
         self._count = 0
         self._possible_since = 0
         self._hosts_in_a_call: list[str] = []
+        self._suspended: list[str] = []
         cluster.journal.listeners.append(self.rules.observe)
         cluster.network.listeners.append(self._network_changed)
         cluster.journal.subscribe(self._booted, [Booted])
@@ -258,7 +259,7 @@ class Clerks:
 
     def _start_of_limit(self, host: str) -> int:
         own_groups = self._groups_in_reach(host)
-        if not own_groups:
+        if not own_groups or host in self._suspended:
             return self.coordinator.now
         # A test may keep `host` away from one group until another client's call returns. Then that call is to blame.
         if any(own_groups < self._groups_in_reach(other) for other in self._hosts_in_a_call):
@@ -281,6 +282,16 @@ class Clerks:
     def _can_talk(self, host: str, other: str) -> bool:
         network = self.coordinator.network
         return network.is_open(host, other) and network.is_open(other, host)
+
+    def suspend(self, clerks: Iterable[Clerk]) -> None:
+        """Pauses `clerks`, and stops the time limits of their calls, until `resume_suspended`."""
+        for clerk in clerks:
+            self._suspended.append(clerk.name)
+            self.coordinator.network.pause(clerk.name)
+
+    def resume_suspended(self) -> None:
+        while self._suspended:
+            self.coordinator.network.resume(self._suspended.pop(0))
 
     def obstacle_ends(self) -> None:
         """Records that the test has ended a fault, restarted a server or released a lock. A client may have waited."""
