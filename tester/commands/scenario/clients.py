@@ -6,6 +6,7 @@ from collections import Counter
 from collections.abc import Callable
 from functools import partial
 
+from tester.clusters.clerks import PATIENCE
 from tester.clusters.raft_cluster import RaftCluster
 from tester.clusters.service_cluster import ReplicatedKVCluster
 from tester.trace.operation_times import OperationTimes
@@ -42,6 +43,12 @@ class StoreClients:
         self._version_by_key[key] = max(self._version_by_key[key], version)
         return outcome
 
+    def pause_all_but(self, client: int) -> None:
+        self._cluster.clerks.suspend(clerk for clerk in self._clerks if clerk is not self._clerks[client])
+
+    def resume(self) -> None:
+        self._cluster.clerks.resume_suspended()
+
     def check(self) -> None:
         """Checks the history right after a suspicious result, because a report explains only a run's last seconds."""
         if self._has_read_stale:
@@ -66,16 +73,28 @@ class RaftClients:
     def __init__(self, cluster: RaftCluster, times: OperationTimes, calm_at: float) -> None:
         self._cluster, self._times, self._calm_at = cluster, times, calm_at
         self._leader_by_term = cluster.rafts[0].trace.leaders
+        self._only_client: int | None = None
+        """The client that goes on while all others are paused."""
 
     def operate(self, client: int) -> str:
         cluster = self._cluster
         command = cluster.command()
-        while cluster.now < self._calm_at:
-            if self._is_applied(command):
-                return "OK"
+        while not self._try(client, command):
             cluster.sleep(0.02)
-        cluster.one(command, 1)
         return "OK"
+
+    def _try(self, client: int, command: int) -> bool:
+        """Returns whether `command` has been applied. Once no fault is to come, a failure to apply it ends the run."""
+        if self._only_client == client:
+            # The load may have left long logs to repair, so this client is as patient as a clerk.
+            self._cluster.one(command, 1, patience=PATIENCE, allows_slow_repair=True)
+        elif self._only_client is not None:
+            return False
+        elif self._cluster.now < self._calm_at:
+            return self._is_applied(command)
+        else:
+            self._cluster.one(command, 1)
+        return True
 
     def _is_applied(self, command: int) -> bool:
         """Starts `command`, and waits until its index is applied or a newer leader appears."""
@@ -92,6 +111,12 @@ class RaftClients:
             return False
         self._times.finished_command(leader, index, started=started, now=cluster.coordinator.now)
         return True
+
+    def pause_all_but(self, client: int) -> None:
+        self._only_client = client
+
+    def resume(self) -> None:
+        self._only_client = None
 
     def check(self) -> None:
         """Does nothing, because the judge checks each command when it is applied."""

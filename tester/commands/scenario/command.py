@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import itertools
 import os
 import socket
 from pathlib import Path
@@ -126,17 +125,12 @@ def scenario(
     arguments += ["-p", "raftlab.plain_imports", "-p", "tester.commands.scenario.plugin", "-p", "no:xdist"]
     arguments += ["-qq", "--capture=no", "--no-header", "--no-summary", f"--scenario-port={metrics_port}"]
     arguments.append(f"--color={'yes' if console.is_terminal and not console.no_color else 'no'}")
-    arguments.append(f"--scenario-page={report or _new_page(name)}")
+    if report:
+        arguments.append(f"--scenario-page={report}")
     if fast:
         arguments.append("--scenario-fast")
     code = run_pytest(arguments)
     raise typer.Exit(2 if code in (4, 5) else code)  # pytest's codes for a usage error
-
-
-def _new_page(name: str) -> Path:
-    """Returns a file that does not exist yet, so that the user can compare the pages of several runs."""
-    pages = (Path(".raftlab", "scenarios", f"{name}-{number}.html") for number in itertools.count(1))
-    return next(page for page in pages if not os.path.lexists(page))
 
 
 def _check_port(port: int, *, fast: bool) -> None:

@@ -7,7 +7,6 @@ from pathlib import Path
 import pytest
 
 from labrpc.base.code_rules import CALLS_RETURN, RUN_BUDGET, RUN_LIMIT
-from labrpc.base.verdict import Verdict
 from tester.commands.replay.request import HARNESS_FAULT
 from tester.commands.scenario.stage import Stage, WatchedRun
 from tester.commands.scenario.summary import Ending, ending_without_failure
@@ -25,8 +24,6 @@ from tester.plugin.output import printed_line
 from tester.plugin.report import verdict_alone
 
 _TIME_LIMITS = CALLS_RETURN, APPLIED_IN_TIME, LEADER_IN_TIME, CONVERGES, RUN_LIMIT, RUN_BUDGET
-_IDLE_SECONDS = 5
-"""Servers that have done no work for so long are stuck, and not overloaded."""
 _NO_VERDICT = 2
 
 _exit_key = pytest.StashKey[int]()
@@ -69,26 +66,28 @@ def _sum_up(viewer: Viewer, *, was_stopped: bool) -> None:
 def _report(test: PytestTest, made: Attempt, error: BaseException, viewer: Viewer) -> int:
     """Sums up a run that has ended with `error`. Returns the exit code."""
     made.error = fair_verdict(made.run, error) if made.run.options.is_real else error
-    is_time_limit = Verdict.of(made.error).breaks(*_TIME_LIMITS)
+    plain_report = verdict_alone(test, made)
+    is_time_limit = plain_report.verdict.breaks(*_TIME_LIMITS)
     if is_time_limit and viewer.stage is not None and _is_overloaded(viewer.stage):
         detail = (
             "the servers were still at work when a time limit passed, which this load can cause in correct code too; "
             "for a verdict, use the default load and delays"
         )
-        replay = f"To see the missed time limit: {verdict_alone(test, made).replay}"
-        viewer.sum_up(Ending("OVERLOADED", detail, is_time_limit), report=replay)
+        viewer.sum_up(Ending("OVERLOADED", detail, is_time_limit))
+        print(f"To see the missed time limit: {plain_report.replay}", file=viewer.console.file)
         return _NO_VERDICT
     has_failed = made.status is Status.FAILED
+    ending = Ending("FAILED" if has_failed else "UNDECIDED", plain_report.verdict.text, is_time_limit)
+    # The report takes longer than the run did, because the run is repeated to record the code.
+    viewer.sum_up(ending, awaits_report=True)
     report = conclude(test, made)
     assert report is not None
-    ending = Ending("FAILED" if has_failed else "UNDECIDED", report.verdict.text, is_time_limit)
-    viewer.sum_up(ending, report=report.text.rstrip(), failure_page=report.page)
+    viewer.add_report(report.text.rstrip(), report.page)
     return 1 if has_failed else HARNESS_FAULT
 
 
 def _is_overloaded(stage: Stage) -> bool:
-    is_at_work = stage.ended_at - stage.last_work_at < _IDLE_SECONDS
-    return stage.settings.is_heavy and stage.load_began is not None and is_at_work
+    return stage.settings.is_heavy and stage.load_began is not None and stage.watch.is_at_work(stage.ended_at)
 
 
 @pytest.hookimpl(trylast=True)

@@ -93,11 +93,6 @@ class Settings:
         """Whether the load or the delays are above the defaults."""
         return not self.rate or any(getattr(self, name) > getattr(Settings, name) for name in _BOUNDS)
 
-    @property
-    def may_delay_commits(self) -> bool:
-        """Whether the requests in flight may occupy correct servers for longer than those of the default load do."""
-        return any(getattr(self, name) > getattr(Settings, name) for name in ("clients", "network_ms", "disk_ms"))
-
     def plan(self, seed: int) -> list[Step]:
         """Draws the faults. Raises `UsageError` if the run is too short for one."""
         return make_plan(SCENARIOS[self.scenario], seed=seed, seconds=self.seconds, nodes=self.nodes, reads="log")

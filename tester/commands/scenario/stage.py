@@ -8,9 +8,8 @@ from bisect import bisect_right
 from collections import Counter
 from collections.abc import Callable
 from functools import partial
-from typing import NamedTuple
 
-from labrpc.wire.journal import Applied, Booted, Saving, Sent, Stopped
+from labrpc.wire.journal import Booted, Saving, Sent, Stopped
 from tester.clusters.raft_cluster import ELECTION_TIMEOUT, RaftCluster
 from tester.clusters.run import Run
 from tester.clusters.service_cluster import ReplicatedKVCluster
@@ -18,9 +17,11 @@ from tester.clusters.storm import calm
 from tester.commands.scenario.clients import RaftClients, StoreClients
 from tester.commands.scenario.faults import Fault
 from tester.commands.scenario.settings import MOST_OPERATIONS, Settings
+from tester.commands.scenario.silence import Call, SilenceWatch
 from tester.commands.scenario.stopwatch import Stopwatch
 from tester.judge.scope import Scope
 from tester.load.load_statistics import LoadStatistics
+from tester.load.plans import Step
 from tester.load.recoveries import Happened
 from tester.load.screen import ServerState
 from tester.trace.raft_exchanges import INSTALL
@@ -43,13 +44,6 @@ class WatchedRun(Run):
     on_tick: Callable[[Stage], None]
 
 
-class Call(NamedTuple):
-    """When an operation was due, and when a client called it."""
-
-    due: float
-    called: float
-
-
 class Stage:
     """The cluster of one run, and what has happened to it. Times are those of the run, in seconds.
 
@@ -62,7 +56,6 @@ class Stage:
             "saves".
         backlog: the number of operations that waited for a free client, at the end of each second.
         call_by_client: the operations that have no answer yet.
-        last_work_at: when a server last applied an entry, or else saved its state if the settings may delay commits.
     """
 
     def __init__(self, run: Run, settings: Settings) -> None:
@@ -74,8 +67,9 @@ class Stage:
         self.roles: list[tuple[float, int, str, int]] = []
         self.load_began: float | None = None
         self.load_ends: float = settings.seconds
-        self.ended_at = self.last_work_at = 0.0
+        self.ended_at = 0.0
         self.call_by_client: dict[int, Call] = {}
+        self.watch = SilenceWatch(self.cluster, settings, self.call_by_client)
         self.times = Stopwatch(self.cluster.journal).times
         self.costs: Counter[str] = Counter()
         self._costs_so_far: Counter[str] = Counter()
@@ -88,8 +82,6 @@ class Stage:
         for server in self.cluster.names:
             self._note_role(server)
         self.cluster.journal.subscribe(self._on_event, [Sent, Saving, Booted, Stopped])
-        # A Raft that never commits keeps saving too, because the clerks repeat their requests.
-        self.cluster.journal.subscribe(self._on_work, [Saving, Applied] if settings.may_delay_commits else [Applied])
 
     @property
     def servers(self) -> list[ServerState]:
@@ -126,13 +118,14 @@ class Stage:
         if isinstance(cluster, ReplicatedKVCluster):
             clients = StoreClients(cluster, settings.clients)
         self._begin_load()
+        cluster.spawn(self.watch.watch, clients)
         tasks = [cluster.spawn(self._work, clients, client) for client in range(settings.clients)]
         self._inject_faults()
         for task in tasks:
             task.join()
         cluster.sleep(max(self.load_ends - cluster.now, 0))
         for read in clients.last_reads():
-            self._call(0, Call(cluster.now, cluster.now), read)
+            self._call(clients, 0, Call(cluster.now, cluster.now), read)
             clients.check()
         clients.finish()
         cluster.rafts[0].begin_script(TraceListener())
@@ -183,15 +176,16 @@ class Stage:
         while (due := self._next_due()) is not None:
             self.cluster.sleep(max(due - self.cluster.now, 0))
             call = Call(min(due, self.cluster.now), self.cluster.now)
-            outcome = self._call(client, call, partial(clients.operate, client))
+            outcome = self._call(clients, client, call, partial(clients.operate, client))
             self.statistics.count(outcome, call.due, call.called, self.cluster.now)
             self.costs = self._costs_so_far.copy()
             clients.check()
 
-    def _call(self, client: int, call: Call, operation: Callable[[], str]) -> str:
+    def _call(self, clients: RaftClients | StoreClients, client: int, call: Call, operation: Callable[[], str]) -> str:
         self.call_by_client[client] = call
         outcome = operation()
         del self.call_by_client[client]  # not reached if the run ends first
+        self.watch.answered(clients)
         return outcome
 
     def _inject_faults(self) -> None:
@@ -200,13 +194,19 @@ class Stage:
             cluster.sleep(max(step.at - cluster.now, 0))
             if step.at > self.load_ends:
                 return
-            targets = step.targets(random.Random(step.draw), cluster.n, range(cluster.n), self._newest_leader)
-            fault = Fault(cluster, self.settings, step, targets)
-            text = fault.text([server.role for server in self.servers])
-            if cluster.coordinator.streams.event("event/storm/fault", number, text):  # a shrunk run may omit it
-                self.faults.append(happened := Happened(step, targets, cluster.now, cluster.now, text=text))
-                fault.inject()
-                happened.ended = cluster.now
+            if not self.watch.is_silent:
+                with self.watch.fault():
+                    self._inject(number, step)
+
+    def _inject(self, number: int, step: Step) -> None:
+        cluster = self.cluster
+        targets = step.targets(random.Random(step.draw), cluster.n, range(cluster.n), self._newest_leader)
+        fault = Fault(cluster, self.settings, step, targets)
+        text = fault.text([server.role for server in self.servers])
+        if cluster.coordinator.streams.event("event/storm/fault", number, text):  # a shrunk run may omit it
+            self.faults.append(happened := Happened(step, targets, cluster.now, cluster.now, text=text))
+            fault.inject()
+            happened.ended = cluster.now
 
     def _newest_leader(self) -> int | None:
         """Waits briefly for a leader, and returns the one with the highest term."""
@@ -229,9 +229,6 @@ class Stage:
                 self._costs_so_far["rpcs"] += 1
             if event.method == INSTALL:
                 self.has_sent_a_snapshot = True
-
-    def _on_work(self, event: Saving | Applied) -> None:
-        self.last_work_at = event.at / 1e9
 
     def _note_role(self, server: str) -> None:
         trace = self._traces[server]

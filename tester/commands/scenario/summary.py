@@ -10,6 +10,7 @@ from typing import NamedTuple
 from labrpc.base.histogram import Histogram, merged
 from tester.clusters.raft_cluster import ELECTION_TIMEOUT
 from tester.commands.scenario.settings import MOST_OPERATIONS, OFFERED
+from tester.commands.scenario.silence import SILENT_SECONDS
 from tester.commands.scenario.stage import Stage
 from tester.load.backlog import Backlog
 from tester.load.outcome import Outcome
@@ -207,12 +208,27 @@ def _counts(stage: Stage, outcome: Outcome) -> list[tuple[str, str]]:
     return counts
 
 
+def _silence_note(stage: Stage) -> str:
+    silences = stage.watch.silences
+    seconds = sum((silence.ended or stage.ended_at) - silence.began for silence in silences)
+    when = f"At {silences[0].began:.1f} s"
+    if len(silences) > 1:
+        when = f"{len(silences)} times, first at {silences[0].began:.1f} s"
+    paused = "the faults" if stage.settings.clients == 1 else "the faults and all clients but one"
+    return (
+        f"{when}, nothing had been answered for {SILENT_SECONDS:g} s without a fault. "
+        f"The tester paused {paused}, and waited {seconds:.1f} s for an answer."
+    )
+
+
 def _notes(stage: Stage, ending: Ending) -> list[str]:
     settings = stage.settings
     delays = f"a message takes {settings.network_ms:g} ms, a save {settings.disk_ms:g} ms"
     notes = [f"Simulated: {delays}, and code almost no time."]
     if stage.cluster.run.options.is_real:
         notes = [f"No benchmark: real time includes the tester's work and {settings.network_ms:g} ms for each message."]
+    if stage.watch.silences:
+        notes.append(_silence_note(stage))
     if stage.load_ends < settings.seconds:
         notes.append(f"The load ended after {stage.load_ends:.1f} s, at the limit of {MOST_OPERATIONS:,} operations.")
     if SCENARIOS[settings.scenario].must_install and ending.label == "PASSED" and not stage.has_sent_a_snapshot:

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import contextlib
+import itertools
 import math
 import os
 import time
@@ -28,6 +30,7 @@ from tester.report.compose.log_lines import ESCAPES
 _CATCH_UP_SECONDS = 0.5
 """A run that has fallen behind the wall clock makes up for at most this much time. Otherwise it would race."""
 
+_PAGES = Path(".raftlab", "scenarios")
 _MOST_RECOVERIES = 3
 _MOST_PRINTED_LINES = 2000
 _LONGEST_PRINTED_LINE = 500
@@ -36,13 +39,20 @@ _COLOUR_BY_LABEL = {"PASSED": "green", "FAILED": "red"}
 
 
 class Viewer:
-    """Watches one run. If `is_paced`, it holds the run back to the wall clock. With `port` 0, it serves no metrics."""
+    """Watches one run.
 
-    def __init__(self, *, is_paced: bool, port: int, page: Path) -> None:
+    Args:
+        is_paced: whether to hold the run back to the wall clock.
+        port: where the metrics are served. With 0, they are not.
+        page: the file for the page. None means a new file in `_PAGES`.
+    """
+
+    def __init__(self, *, is_paced: bool, port: int, page: Path | None) -> None:
         self._is_paced, self._port, self._page = is_paced, port, page
         self.console = Console(highlight=False, stderr=page == STDOUT)
         self.screen = Screen(self.console)
         self.stage: Stage | None = None
+        self._summary: Summary | None = None
         self._metrics: StageMetrics | None = None
         self._began = self._elapsed = 0.0
         self._lag = 0.0
@@ -79,10 +89,11 @@ class Viewer:
         now = min(stage.cluster.now, settings.seconds)
         speed = now / self._elapsed if now and self._elapsed else 1.0
         clients = "1 client" if settings.clients == 1 else f"{settings.clients} clients"
+        phase = "in real time" if run.options.is_real else f"simulated at {speed:.1f}×"
         return Moment(
             scenario=settings.scenario,
             details=f"{clients}, seed {run.seed}",
-            phase="in real time" if run.options.is_real else f"simulated at {speed:.1f}×",
+            phase="only one client goes on" if stage.watch.is_silent else phase,
             seconds=settings.seconds,
             now=now,
             counted_until=now,
@@ -93,14 +104,20 @@ class Viewer:
             backlog=stage.waiting,
         )
 
-    def sum_up(self, ending: Ending, *, report: str = "", failure_page: Path | None = None) -> None:
-        """Prints the summary, followed by the `report` of a failure, and writes the page."""
-        # A run that ends while its servers start has no figures.
-        summary = None if self.stage is None else self._print_summary(self.stage, ending)
-        if report:
-            print(report, file=self.console.file)
-        if summary is not None:
-            self._write_page(summary, failure_page)
+    def sum_up(self, ending: Ending, *, awaits_report: bool = False) -> None:
+        """Prints the summary, and writes the page. If `awaits_report`, the caller will call `add_report` later."""
+        if self.stage is None:  # a run that ends while its servers start has no figures
+            return
+        self._summary = self._print_summary(self.stage, ending)
+        # Standard output cannot be rewritten, so there the page has to wait for its link to the failure.
+        if not (awaits_report and self._page == STDOUT):
+            self._publish(self._summary, None)
+
+    def add_report(self, report: str, failure_page: Path | None) -> None:
+        """Prints the `report` of a failure, and links the page to the failure's own page."""
+        print(report, file=self.console.file)
+        if self._summary is not None:
+            self._publish(self._summary, failure_page)
 
     def _print_summary(self, stage: Stage, ending: Ending) -> Summary:
         summary = Summary.of(stage, ending)
@@ -117,21 +134,34 @@ class Viewer:
             self.console.print(row)
         return summary
 
-    def _write_page(self, summary: Summary, failure_page: Path | None) -> None:
-        url = "" if failure_page is None else self._url_of(failure_page)
+    def _publish(self, summary: Summary, failure_page: Path | None) -> None:
+        """Writes the page, and says where it is."""
         try:
-            self._page.parent.mkdir(parents=True, exist_ok=True)
+            self._page = self._page or _new_page(summary.outcome.settings["scenario"])
+            url = "" if failure_page is None else _url_of(failure_page, self._page)
             write_output(self._page, page_html(summary, failure_url=url, printed=self._printed_lines))
         except OSError as error:
-            self.console.print(Text(f"cannot write {name_of(self._page)}: {error.strerror}"), soft_wrap=True)
+            self.console.print(Text(f"cannot write {name_of(self._page or _PAGES)}: {error.strerror}"), soft_wrap=True)
             return
         words = Text.assemble(("Charts of the run: ", "dim"), (name_of(self._page), "underline"))
         self.console.print(words, soft_wrap=True)
 
-    def _url_of(self, file: Path) -> str:
-        """Returns a relative link if possible, because a browser in Windows sees the files of WSL at other paths."""
-        link = relative(file.resolve(), self._page.resolve().parent)
-        return file.resolve().as_uri() if self._page == STDOUT or Path(link).is_absolute() else quote(os.fsencode(link))
+
+def _new_page(scenario: str) -> Path:
+    """Creates an empty file for a page. Each run gets its own, even if several runs end at the same time."""
+    _PAGES.mkdir(parents=True, exist_ok=True)
+    for number in itertools.count(1):
+        page = _PAGES / f"{scenario}-{number}.html"
+        with contextlib.suppress(FileExistsError):
+            page.touch(exist_ok=False)
+            break
+    return page
+
+
+def _url_of(file: Path, page: Path) -> str:
+    """Returns a relative link if possible, because a browser in Windows sees the files of WSL at other paths."""
+    link = relative(file.resolve(), page.resolve().parent)
+    return file.resolve().as_uri() if page == STDOUT or Path(link).is_absolute() else quote(os.fsencode(link))
 
 
 def _lines_of(summary: Summary, moment: Moment) -> Iterator[Text]:

@@ -127,12 +127,27 @@ def test_busy_servers_under_a_heavy_load_are_not_blamed_for_a_time_limit(monkeyp
 def test_a_raft_that_never_commits_is_not_called_overloaded(tmp_path):
     advance = "    def _advance_commit_locked(self) -> None:\n"
     changed_reference(tmp_path / "mine", advance, f"{advance}        return\n")
-    load = "--seconds", "7", "--nodes", "3", "--rate", "0", "--clients", "1"
+    load = "--part", "2C", "--seconds", "7", "--nodes", "3", "--rate", "0", "--clients", "2", "--disk-ms", "2"
 
     with mock.patch("tester.plugin.report._keep", return_value=[]):
         code, printed = run_tester("scenario", "leader-churn", "--fast", "--solution", "mine", *load)
 
     assert (code, " FAILED  leader-churn" in printed) == (1, True), printed
+
+
+@pytest.mark.slow
+def test_a_store_that_hangs_gets_its_figures_and_then_its_code(tmp_path, monkeypatch):
+    apply = "    def _apply(self, index: int, op: Op) -> None:\n"
+    changed_reference(tmp_path / "mine", apply, f"{apply}        if index > 10: return\n", file="kvraft/rsm.py")
+    with Path("mine/kvraft/rsm.py").open("a") as rsm:
+        rsm.write("LEADERSHIP_CHECK_INTERVAL = 2\n")  # saves CPU time
+    monkeypatch.setattr("tester.report.compose.second_run.RECORDED_EVENTS", 3000)  # less than the wait has
+
+    with mock.patch("tester.plugin.report._keep", return_value=[]):
+        code, printed = run_tester("scenario", "leader-churn", "--fast", "--solution", "mine", *SMALL, "--rate", "101")
+
+    assert code == 1
+    assert printed.index(" FAILED  leader-churn") < printed.index(str(PAGE)) < printed.index("if index > 10:")
 
 
 @pytest.mark.slow
@@ -168,7 +183,7 @@ def test_a_page_that_cannot_be_written_does_not_spoil_the_result():
     code, printed = run_tester("scenario", "leader-churn", "--fast", "--part", "2b", *SMALL)
 
     assert code == 0
-    assert f"cannot write {PAGE}" in printed
+    assert f"cannot write {PAGE.parent}" in printed
 
 
 @pytest.mark.parametrize(

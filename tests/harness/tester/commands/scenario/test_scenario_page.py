@@ -11,6 +11,7 @@ from urllib.request import url2pathname
 
 import pytest
 
+from tester.commands.scenario.stage import Stage
 from tests.harness.conftest import ROOT
 from tests.harness.own_pytest import run_tester
 from tests.harness.pages import LAPTOP, chart_texts, settle
@@ -48,7 +49,7 @@ def passed(tmp_path_factory):
 
 @pytest.fixture(scope="module")
 def hung(tmp_path_factory):
-    """Nobody is elected after term 1, so the second fault finds no leader. The run fails 30 s after the load."""
+    """Nobody is elected after the first leader has crashed. The run fails 31.5 s after that server's restart."""
     return finished(tmp_path_factory.mktemp("hung #1"), NO_ELECTION, 1, "--seconds", "10", "--clients", "2")
 
 
@@ -82,7 +83,7 @@ def test_operations_that_hang_are_unanswered_and_slow(open_in_browser, hung):
 
     assert re.fullmatch(r"\d+ answered, 2 unanswered, \d+ never begun", *cells_of(page, "never begun"))
     assert re.fullmatch(r"> 3\d,\d{3} ms", cells_of(page, "whole run")[-1])
-    assert re.fullmatch(r"> 3\d,\d{3} ms", cells_of(page, "whole run")[1]), "most operations were never begun"
+    assert re.fullmatch(r"> 2\d,\d{3} ms", cells_of(page, "whole run")[1]), "most operations were never begun"
     assert cells_of(page, "1: ")[-1] == "never"
     assert page.locator("figure", has_text="operations without an answer").count() == 1
 
@@ -96,16 +97,42 @@ def test_the_charts_reach_the_failure_and_show_no_latency_without_answers(open_i
     page = open_in_browser(hung.page)
     failure_x = right_end(page, "line.failure")
 
-    assert "failure at 40.0 s" in page.inner_text(".legend")
+    assert "failure at 34.5 s" in page.inner_text(".legend")
     assert right_end(page, "line.grid") == pytest.approx(failure_x, abs=4)
     assert right_end(page, "[aria-label^='availability'] polyline") == pytest.approx(failure_x, abs=4)
     assert right_end(page, "[aria-label^='time of'] polyline") < right_end(page, "line.end")
 
 
-def test_a_fault_names_the_role_that_its_server_had(open_in_browser, hung):
-    page = open_in_browser(hung.page)
+def test_only_the_page_of_a_silent_cluster_says_that_clients_were_paused(open_in_browser, hung, passed):
+    assert "all clients but one, and waited 30.0 s" in open_in_browser(hung.page).inner_text("body")
+    assert "The tester paused" not in open_in_browser(passed.page).inner_text("body")
 
-    assert re.findall(r"(\w+) \d crashes", " ".join(page.locator("td").all_inner_texts())) == ["leader", "follower"]
+
+def test_the_page_is_there_before_the_failure_is_explained(open_in_browser, tmp_path):
+    with mock.patch("tester.commands.scenario.plugin.conclude", side_effect=KeyboardInterrupt):
+        run = finished(tmp_path, "raise ValueError", 2, "--seconds", "7", "--clients", "1")
+
+    page = open_in_browser(run.page)
+
+    assert page.inner_text("h1") == "FAILED leader-churn"
+    assert " FAILED  leader-churn" in run.terminal
+    assert page.locator("a").count() == 0
+
+
+def test_a_run_keeps_the_page_of_another_run_that_has_ended_meanwhile(open_in_browser, tmp_path):
+    play = Stage.play
+
+    def play_beside_another_run(stage):
+        Path(".raftlab/scenarios").mkdir(parents=True, exist_ok=True)
+        Path(".raftlab/scenarios/leader-churn-1.html").write_text("<h1>the other run</h1>")
+        play(stage)
+
+    with mock.patch.object(Stage, "play", play_beside_another_run):
+        run = finished(tmp_path, "pass", 0, "--seconds", "7", "--rate", "2", "--clients", "1")
+
+    assert open_in_browser(run.page).inner_text("h1") == "the other run"
+    assert open_in_browser(run.page.with_stem("leader-churn-2")).inner_text("h1") == "PASSED leader-churn"
+    assert "leader-churn-2.html" in run.terminal
 
 
 def test_only_a_failure_links_to_its_own_page(open_in_browser, hung, passed):

@@ -23,7 +23,7 @@ from tester.commands.scenario.summary import Ending, Summary, outcome_of
 from tests.harness.conftest import ROOT
 from tests.harness.marks import weekly
 from tests.harness.own_pytest import run_tester
-from tests.harness.solutions import plant_mutant
+from tests.harness.solutions import changed_reference, plant_mutant
 
 PASSED = Ending("PASSED", "")
 
@@ -133,6 +133,96 @@ def test_watching_does_not_change_the_run(staged):
     assert len(ticks) > 100
 
 
+# -------------------------------------------------------------- silence
+
+APPLY = "    def _apply(self, index: int, op: Op) -> None:\n"
+ADVANCE_COMMIT = "    def _advance_commit_locked(self) -> None:\n"
+ON_TIMEOUT = "    def _election_timeout_locked(self) -> None:\n"
+
+
+def with_first_line(folder: Path, header: str, line: str) -> Path:
+    """Returns the reference with `line` at the top of a method. Its waiting calls poll seldom, to save CPU time."""
+    file = "kvraft/rsm.py" if header == APPLY else "raft/raft.py"
+    changed_reference(folder, header, f"{header}        {line}\n", file=file)
+    with (folder / "kvraft/rsm.py").open("a") as rsm:
+        rsm.write("LEADERSHIP_CHECK_INTERVAL = 2\n")
+    return folder
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("part", "header", "line", "rule"),
+    [
+        ("4B", APPLY, "if index > 3: return", "calls-return"),
+        ("4B", APPLY, "if index > 3: threading.Event().wait()", "calls-return"),
+        ("4B", ADVANCE_COMMIT, "if self.commit_index > 3: return", "calls-return"),
+        ("2D", ADVANCE_COMMIT, "if self.commit_index > 3: return", "applied-in-time"),
+    ],
+    ids=["no answers", "blocked reader", "no commits below a store", "no commits"],
+)
+def test_a_hang_fails_after_one_client_has_waited_alone(staged, tmp_path, part, header, line, rule):
+    settings = f"leader-churn,part={part},seconds=600,nodes=3,clients=5,disk_ms=2"
+    stage = staged(settings, solution=with_first_line(tmp_path, header, line))
+
+    with pytest.raises(AssertionError) as caught:
+        stage.play()
+
+    [silence] = stage.watch.silences
+    journal = stage.cluster.journal
+    late_senders = {sent.source for sent in journal if type(sent) is Sent and sent.at > 1e9 * (silence.began + 1)}
+    assert Verdict.of(caught.value).rule == rule
+    assert 30 <= round(stage.ended_at - silence.began) < 35
+    assert len(late_senders - set(stage.cluster.names)) <= 1
+    assert all(fault.ended < silence.began for fault in stage.faults)
+    assert not stage.watch.is_at_work(stage.ended_at)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("line", "least_seconds"),
+    [
+        ("if index == 3: threading.Event().wait(25)", 15),
+        ("if 3 <= index < 17: threading.Event().wait(3)", 31),
+    ],
+    ids=["one long pause", "a queue that outlasts the time limit"],
+)
+def test_a_store_that_answers_again_passes(staged, tmp_path, line, least_seconds):
+    settings = "snapshot-catch-up,part=4A,seconds=12,nodes=3,clients=5"
+
+    stage = played(staged(settings, solution=with_first_line(tmp_path, APPLY, line)))
+
+    silence = stage.watch.silences[0]
+    assert silence.ended - silence.began > least_seconds
+    assert not stage.call_by_client
+
+
+@pytest.mark.slow
+def test_a_disk_with_a_queue_is_at_work_although_nothing_is_applied(staged, tmp_path):
+    solution = with_first_line(tmp_path, ADVANCE_COMMIT, "return")
+    stage = staged("leader-churn,part=2C,nodes=3,disk_ms=20", solution=solution)
+    cluster = stage.cluster
+    leader = cluster.server(cluster.one_leader())
+    cluster.sleep(5)
+    assert not stage.watch.is_at_work(cluster.now)
+
+    for _ in range(200):
+        leader.start(cluster.command())
+
+    assert stage.watch.is_at_work(cluster.now)
+
+
+@pytest.mark.slow
+def test_a_fault_names_the_role_that_its_server_had(staged, tmp_path):
+    """Nobody is elected after term 1, so the second fault finds no leader. No client asks, so there is no silence."""
+    solution = with_first_line(tmp_path, ON_TIMEOUT, "if self.current_term: return self._reset_election_timer_locked()")
+    stage = staged("leader-churn,seconds=10,nodes=3,rate=0.001,clients=1", solution=solution)
+
+    with pytest.raises(AssertionError):
+        stage.play()
+
+    assert [fault.text.split()[0] for fault in stage.faults] == ["leader", "follower"]
+
+
 # -------------------------------------------------------------- figures
 
 
@@ -233,7 +323,7 @@ def test_a_last_read_that_hangs_is_unanswered(staged, monkeypatch):
 
     [call] = stage.call_by_client.values()
     assert call.called >= 7
-    assert Summary.of(stage, Ending("FAILED", "")).tables[0].rows[-1][-1] == "> 30,000 ms"
+    assert Summary.of(stage, Ending("FAILED", "")).tables[0].rows[-1][-1] == "> 31,544 ms"
 
 
 @pytest.mark.slow
