@@ -81,9 +81,10 @@ def _bears_on_the_failure(step: Step, call: Call) -> bool:
     If it is shown for a decision, the writes outside that statement are.
     """
     anchor = call.anchor
-    is_inside = any(caller.frame is anchor.frame and anchor.code.contains(caller.code) for caller in step.callers())
-    if step.is_in_a_lock or (anchor.decides and not is_inside):
+    if step.is_in_a_lock:
         return False
+    if anchor.decides:
+        return any(caller.frame is anchor.frame and anchor.code.contains(caller.code) for caller in step.callers())
     return step is anchor or not (anchor.code.changes or anchor.saves or step.is_in_constructor)
 
 

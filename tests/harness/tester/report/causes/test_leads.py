@@ -79,7 +79,8 @@ def test_the_rows_below_an_apply_are_not_those_of_another_entry(report):
     first = report(change=(before, after), run=("test_fail_agree", 1)).causes.chain[0]
     assert first.text.startswith("applies ")
     assert any(row.startswith("copies.append") for row in rows(first))
-    assert "self.apply_ch.put(copy)" not in rows(first)
+    [loop] = [line for line in first.lines if line.text.strip() == "for copy in copies:"]
+    assert f"command_index={first.text.split()[-1]}," in loop.outcome
 
 
 @pytest.mark.slow

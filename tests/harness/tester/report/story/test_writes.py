@@ -77,7 +77,7 @@ def step(*changes: Change, site=SITE, source="pass", is_in_constructor=False):
     nodes = list(ast.walk(ast.parse(source)))
     code = SimpleNamespace(file="raft/raft.py", site=site, sites=[site], changes=changes, nodes=nodes)
     return SimpleNamespace(
-        changes=changes, code=code, saves=False, is_in_a_lock=False, is_in_constructor=is_in_constructor
+        changes=changes, code=code, saves=False, decides=False, is_in_a_lock=False, is_in_constructor=is_in_constructor
     )
 
 
