@@ -56,7 +56,8 @@ class Excerpt:
 
     def add(self, step: Step) -> None:
         """Adds `step` if the excerpt admits it, together with the statements through which it was called."""
-        if step.position < self._first_position:
+        is_for_another_type = step.misses_its_pattern and step.only_tests_a_type and step is not self.anchor
+        if step.position < self._first_position or is_for_another_type:
             return
         path = _path_of(step)
         if self.admits(step):
