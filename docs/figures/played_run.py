@@ -24,7 +24,7 @@ from tester.report.state.reader import read_states
 from tester.report.state.server_states import add_recording
 from tester.report.story import listing, wording
 from tester.report.story.events import ARROWS, Kind, Story, StoryEvent, in_order
-from tester.report.story.labels import Detail
+from tester.report.story.labels import Detail, label
 from tester.report.story.lanes import LaneStates
 from tester.trace.journal_reader import read
 from tester.trace.run_elements import RunTrace
@@ -125,9 +125,9 @@ def _verdicts_of(steps: Callable[[Steps], None], story: Steps) -> list[Verdict]:
 
 def _all_events(trace: RunTrace) -> Iterator[StoryEvent]:
     """Yields every event of the run, once for each way in which a report may word it."""
-    yield from listing.role_changes(trace)
+    yield from (change.event() for change in listing.listed_changes(trace))
     # Only the short listing joins consecutive indices ("applies 5–7"), and only the full one has the saves.
     listed = itertools.chain(listing.events_of(trace), listing.events_of(trace, full=True))
     yield from (event for event in listed if event.kind not in ARROWS)
     for message, detail in itertools.product(trace.messages.values(), _DETAILS):
-        yield wording.arrow(message, trace.messages.get(message.reply_to), detail=detail)
+        yield wording.labelled_arrow(message, label(message, trace.messages.get(message.reply_to), detail), 0)
