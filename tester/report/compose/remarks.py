@@ -50,7 +50,18 @@ def obstacles(trace: RunTrace, case: Case | None) -> list[Remark]:
 def relevant_remarks(
     verdict: Verdict, causes: Causes, races: Sequence[Race], warnings: Sequence[Verdict]
 ) -> list[Remark]:
-    """Returns the remarks that something links to `verdict`. The best comes first."""
+    """Returns the remarks that something links to `verdict`, and some mistakes that are certain. The best is first."""
+    slips = [Remark("found", finding.text) for finding in causes.findings if finding.is_a_slip]
+    held_locks = [warning for warning in warnings if warning.rule == RPC_UNDER_LOCK]
+    linked = _linked_remarks(verdict, causes, races, [warning for warning in warnings if warning not in held_locks])
+    if any(can_explain(warning, verdict) for warning in held_locks):
+        return [*slips, *map(_remark_of, held_locks), *linked]
+    return [*slips, *linked, *map(_remark_of, held_locks)]
+
+
+def _linked_remarks(
+    verdict: Verdict, causes: Causes, races: Sequence[Race], warnings: Sequence[Verdict]
+) -> list[Remark]:
     findings = [finding for finding in causes.findings if not finding.is_a_slip]
     certain_findings = [finding for finding in findings if finding.is_cause]
     findings = certain_findings or [finding for finding in findings if finding.places != {verdict.place}]
@@ -62,15 +73,9 @@ def relevant_remarks(
     if race := deciding_race(causes, races):
         remarks.append(Remark("clue", describe(race)))
     named_places = {verdict.place, *(clue.place for clue in clues)}.union(*(finding.places for finding in findings))
-    held_locks = [warning for warning in warnings if warning.rule == RPC_UNDER_LOCK]
-    warnings = [warning for warning in warnings if not (warning.place and warning.place in named_places)]
-    warnings = [warning for warning in warnings if not _repeats(warning, verdict) and warning.rule != RPC_UNDER_LOCK]
-    remarks += map(_remark_of, _ranked(warnings, causes, verdict)[:1])
-    # Each of these is a mistake whether or not it has caused the failure, and is quick to mend.
-    slips = [Remark("found", finding.text) for finding in causes.findings if finding.is_a_slip]
-    if any(can_explain(warning, verdict) for warning in held_locks):
-        return [*slips, *map(_remark_of, held_locks), *remarks]
-    return [*slips, *remarks, *map(_remark_of, held_locks)]
+    warnings = [warning for warning in warnings if warning.place not in named_places - {""}]
+    warnings = [warning for warning in warnings if not _repeats(warning, verdict)]
+    return [*remarks, *map(_remark_of, _ranked(warnings, causes, verdict)[:1])]
 
 
 def remarked_events(remarks: Sequence[Remark]) -> list[int]:

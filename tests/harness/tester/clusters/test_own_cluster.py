@@ -19,6 +19,7 @@ from tester.clusters.own.project_messages import ProjectMessages
 from tester.clusters.own_cluster import OwnCluster, Undecided
 from tester.clusters.run import Options, Run
 from tester.judge.linearizability import LINEARIZABLE, NotLinearizable
+from tester.porcupine.evidence.explain import explanation_in_seconds
 from tester.report.compose.evidence import Evidence
 from tester.report.compose.report import Report
 from tester.report.compose.report_text import report_text
@@ -352,10 +353,11 @@ def test_operations_that_take_no_time_keep_their_order(shop, build, start):
     stale = evidence.trace.calls[4]
     assert len({(call.start, call.end) for call in evidence.trace.calls}) == 1
     assert (evidence.verdict.blamed_event, evidence.verdict.facts["called_ns"]) == (stale.end_order, stale.start)
-    page = data_of(evidence.trace, operations_verdict=Report.of(evidence).history)
+    model, info = Report.of(evidence).history
+    page = data_of(evidence.trace, operations_verdict=(model, info))
     assert page["named"][0] == 4
     assert f"called at {start}" in evidence.verdict.text
-    assert f"called at {start}" in page["order"]["explanation"]
+    assert f"called at {start}" in explanation_in_seconds(info)
 
 
 def test_operations_that_overlap_within_one_instant_are_concurrent(shop, build):
