@@ -24,6 +24,7 @@ from tester.report.causes.earlier_risks import related_risk
 from tester.report.saved.folder import failure_in
 from tests.harness.conftest import ROOT
 from tests.harness.own_pytest import run_in_process, run_tester
+from tests.harness.pages import data_of
 from tests.harness.solutions import NOT_OF_THE_LAB
 
 WITH_CREDIT = Scope("2A", gives_partial_credit=True)
@@ -175,7 +176,8 @@ def test_the_report_of_a_risks_harm_shows_the_line_behind_the_risk(pytester, tmp
     [folder] = pytester.path.glob(".raftlab/failures/*/")
     assert earlier_rule(failure_in(folder).verdict)
     assert "log is empty" in printed
-    assert "the run also violated rule" in (folder / "timeline.html").read_text(encoding="utf-8")
+    remarks = data_of((folder / "timeline.html").read_text(encoding="utf-8"))["cause"]["remarks"]
+    assert "the run also violated rule" in dict(remarks)["earlier"]
     assert "self.log = self.log[:place] + entries" in printed
 
 
