@@ -41,7 +41,7 @@ def take_roles_from_messages(monkeypatch):
 
 
 def deny_a_silent_candidacy(monkeypatch):
-    def clues(case, protocol):
+    def clues(case, protocol, warned):
         trace = case.trace
         candidacies = {(span.lane, span.term) for span in trace.roles if span.role == "C"}
         for span in trace.roles:
