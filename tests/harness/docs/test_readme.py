@@ -87,7 +87,9 @@ def test_the_readme_gives_the_figures_about_reports():
     [(sample, cited, *_), *_] = table_rows(QUALITY, "Reports")
     [false] = re.findall(r"(\d+) contained a false statement", section(QUALITY, "Reports"))
     answer = headline("Do reports lead to the bug?")
-    assert f"For {sample.removeprefix('the ')}, {cited} reports cited the faulty line, and at least {false} had" in answer
+    assert (
+        f"For {sample.removeprefix('the ')}, {cited} reports cited the faulty line, and at least {false} had" in answer
+    )
 
 
 def test_the_readme_gives_the_figures_about_real_solutions():
