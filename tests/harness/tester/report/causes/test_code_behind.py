@@ -126,7 +126,7 @@ def test_the_page_leads_from_a_value_and_from_a_save_to_their_lines(failed, tmp_
     assert "self.persister.save" in page.locator("#code li.here").inner_text()
 
     page.set_viewport_size({"width": 390, "height": 800})
-    assert page.locator("#chart").bounding_box()["y"] < 800 / 2  # the remarks above it are not cut
+    assert page.locator("#chart").bounding_box()["y"] < 800 / 3
 
 
 def test_the_lines_behind_a_message_of_an_async_raft_are_those_of_its_own_task(failed, tmp_path):
