@@ -87,7 +87,8 @@ def _condition(step: Step, is_brief: bool) -> str:
     if _only_repeats_the_decision(condition, list(value_by_operand.values())):
         return ""
     text_by_operand = {node: _operand_text(node, value, is_brief) for node, value in value_by_operand.items()}
-    filled = _Filling(operands, text_by_operand).of(condition)
+    # In an unfinished statement, an operand without a value may be running or have raised, so it keeps its source.
+    filled = _Filling(operands if step.has_finished else [], text_by_operand).of(condition)
     return "" if filled is None else ast.unparse(filled)
 
 
@@ -117,7 +118,7 @@ class _Filling:
         self._text_by_operand = text_by_operand
 
     def of(self, node: ast.expr) -> ast.expr | None:
-        """Returns None if the run has skipped `node`, or if an exception has ended its evaluation."""
+        """Returns None if the run has skipped `node`."""
         match node:
             case _ if node in self._text_by_operand:
                 return ast.Name(self._text_by_operand[node])

@@ -143,6 +143,11 @@ class Step:
         return self.frame.steps[self.number + 1] if self.number + 1 < len(self.frame.steps) else None
 
     @property
+    def has_finished(self) -> bool:
+        """Whether the recording has a result of the statement, such as a decision or an assigned value."""
+        return any(not seen.operand for seen in self.readings) or bool(self.changes)
+
+    @property
     def has_raised(self) -> bool:
         """Whether the statement raised an exception that its own function caught."""
         attempt = self.following.code.catches_for if self.following else None

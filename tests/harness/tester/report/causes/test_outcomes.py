@@ -51,6 +51,9 @@ OUTCOME_BY_STATEMENT = {
     "voters = {1}": "{1}",
     "voters |= {term}": "{1, 3}",
     "head, *tail = self.matches": "head=4, tail=[0]",
+    "count = self.ticket() or self.never_returns()": "3: 3 or …",
+    "threading.Timer(0, self.wait_in_a_condition).start()": "",
+    "time.sleep(0.1)": "",
     "answer = Reply(self.term, term >= self.term)": "term=5, success=False: 3 >= 5",
     "return Reply(self.term, False)": "term=5, success=False",
 }
@@ -58,6 +61,7 @@ OUTCOME_BY_STATEMENT = {
 SERVER = """
 import enum
 import threading
+import time
 from dataclasses import dataclass
 from labrpc import rpc
 
@@ -97,6 +101,13 @@ class Server:
         self.tickets += 1
         return self.tickets
 
+    def never_returns(self):
+        threading.Event().wait()
+
+    def wait_in_a_condition(self):
+        if self.term > 1 and not self.never_returns():
+            self.branches += 1
+
     @rpc
     def handle(self, term):
 """
@@ -127,6 +138,12 @@ def step_by_statement(tmp_path_factory):
 @pytest.mark.parametrize(("statement", "outcome"), OUTCOME_BY_STATEMENT.items())
 def test_a_statement_has_its_recorded_values(step_by_statement, statement, outcome):
     assert outcome_of(step_by_statement[statement], {}) == outcome
+
+
+def test_an_operand_that_is_still_running_is_not_shown_as_skipped(step_by_statement):
+    step = step_by_statement["if self.term > 1 and not self.never_returns():"]
+
+    assert outcome_of(step, {}) == "5 > 1 and (not self.never_returns())"
 
 
 def test_only_a_brief_outcome_names_a_long_container(step_by_statement):
