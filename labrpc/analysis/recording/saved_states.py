@@ -33,7 +33,8 @@ class Restart(NamedTuple):
 
     Attributes:
         fields: a deep copy of its fields.
-        read: where it read the disk.
+        read: where it read Raft's state from the disk.
+        snapshot_reads: for each field whose value is the disk's snapshot, where it read that snapshot.
         changed: where the constructor last changed each field.
         event: the journal number of the start; 0 for a throwaway server of the judge.
         is_last_save: whether `saved` was the last save that the server had begun.
@@ -42,6 +43,7 @@ class Restart(NamedTuple):
     saved: SavedState
     fields: State
     read: Origin
+    snapshot_reads: dict[str, Origin]
     changed: dict[str, Origin]
     event: int
     is_last_save: bool
@@ -54,6 +56,8 @@ class SavedStates:
         self.saves: dict[str, deque[SavedState]] = defaultdict(lambda: deque(maxlen=_MOST_SAVES))
         self.reads: dict[str, Origin] = {}
         """For each host, where its constructor last read Raft's state from the disk."""
+        self.snapshot_reads: dict[str, Origin] = {}
+        """The same for the snapshot."""
         self.restarts: list[Restart] = []
         self.probes: dict[str, Restart] = {}
         """For each host, the latest start of a throwaway server from that host's disk."""
@@ -69,7 +73,10 @@ class SavedStates:
         saved = next((save for save in saves if save.data == data), None)
         if saved is None or host not in self.reads:
             return
-        restart = Restart(saved, fields, self.reads[host], changed, event, saved is self.saves[host][-1])
+        holders = [field for field, value in fields.items() if type(value) is bytes and value == snapshot]
+        snapshot_reads = dict.fromkeys(holders, self.snapshot_reads[host]) if host in self.snapshot_reads else {}
+        is_last_save = saved is self.saves[host][-1]
+        restart = Restart(saved, fields, self.reads[host], snapshot_reads, changed, event, is_last_save)
         if event:
             self.restarts.append(restart)
         else:

@@ -33,6 +33,7 @@ from tester.report.compose.report import Report
 from tester.report.compose.second_run import second_run
 from tester.trace.journal_reader import read
 from tester.trace.source_lines import SourceLines
+from tests.harness.audit.failures import CATCHES
 from tests.harness.conftest import ROOT
 from tests.harness.journals import MS
 from tests.harness.solutions import changed_reference, plant_mutant
@@ -124,6 +125,23 @@ def test_a_field_that_a_crash_would_lose_names_the_lines_that_save_and_load(tmp_
     [finding] = report_of(plant_mutant("vote-not-restored", tmp_path), "test_persist_basic").causes.findings
     load, save = (origin.stack[0] for origin in finding.origins)
     assert finding.text.endswith(f"(save at {save} in _save_locked, load at {load} in _restore)")
+
+
+@pytest.mark.slow
+def test_a_field_that_holds_the_snapshot_is_loaded_where_the_snapshot_is_read(tmp_path):
+    solution = plant_mutant("snapshot-not-saved", tmp_path)
+    read = "        saved = self.persister.read_raft_state()\n"
+    file = solution / "raft/raft.py"
+    file.write_text(
+        file.read_text().replace(read, f"        self.snapshot_data = self.persister.read_snapshot()\n{read}")
+    )
+
+    report = report_of(solution, CATCHES["snapshot-not-saved"][0])
+
+    [finding] = report.causes.findings
+    load = finding.origins[0].stack[0]
+    assert f"load at {load} " in finding.text
+    assert "read_snapshot()" in file.read_text().splitlines()[int(load.rpartition(":")[2]) - 1]
 
 
 @pytest.mark.slow
