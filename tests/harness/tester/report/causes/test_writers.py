@@ -199,6 +199,12 @@ def test_the_assignment_of_a_list_is_no_last_write_once_the_item_that_was_read_h
     assert last_writes(causes(BOARD, "reset", "mark", *OTHER_WRITERS, "ask")) == ["self.marks[1] = 7"]
 
 
+@pytest.mark.parametrize(("constant", "count"), [(0, 0), (9, 1)], ids=["as before", "another value"])
+def test_a_constant_that_the_field_already_had_is_no_last_write(causes, constant, count):
+    source = BOARD.replace("self.level = -1", f"self.level = {constant}").replace("Timer(1,", "Timer(9,")
+    assert len(causes(source, "lower", *OTHER_WRITERS, "ask_slowly").last_writes) == count
+
+
 @pytest.mark.parametrize(("delay", "count"), [(1, 0), (9, 1)], ids=["during the call", "after the call"])
 def test_a_value_that_was_replaced_while_the_call_ran_is_no_last_write(causes, delay, count):
     source = BOARD.replace("Timer(1,", f"Timer({delay},")
