@@ -268,8 +268,9 @@ class ClerkRules:
     def lock_taken(self, text: str, holder: str, key: str, taker: str = "") -> Verdict:
         """Returns the verdict that `holder` has lost the lock `key`: to `taker`, if that clerk has acquired it."""
         trace = read(self._coordinator.journal)
-        story = lock_story(trace, holder, key)
-        calls = (latest_call(trace, clerk, "acquire", key) for clerk in (taker, holder))
+        taking = latest_call(trace, taker, "acquire", key)
+        story = lock_story(trace, holder, key, taking)
+        calls = taking, latest_call(trace, holder, "acquire", key, other_than=taking)
         events = sorted({*(call.end_order for call in calls if call and call.end_order), *story.events})
         hosts = dict.fromkeys(filter(None, (story.culprit, taker, holder)))
         facts: dict[str, Any] = {"event": story.blamed} if story.blamed else {}

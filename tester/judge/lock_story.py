@@ -33,11 +33,10 @@ class LockStory(NamedTuple):
     events: tuple[int, ...] = ()
 
 
-def latest_call(trace: RunTrace, clerk: str, name: str, key: str) -> Call | None:
+def latest_call(trace: RunTrace, clerk: str, name: str, key: str, other_than: Call | None = None) -> Call | None:
     """Returns the latest call of `name`, such as "acquire", that `clerk` has made for the lock `key`."""
-    return next(
-        (call for call in trace.calls[::-1] if (call.host, call.name, call.args) == (clerk, name, (key,))), None
-    )
+    calls = (call for call in reversed(trace.calls) if (call.host, call.name, call.args) == (clerk, name, (key,)))
+    return next((call for call in calls if call is not other_than), None)
 
 
 class _Write(NamedTuple):
@@ -50,8 +49,9 @@ class _Write(NamedTuple):
     accepted: int
 
 
-def lock_story(trace: RunTrace, holder: str, key: str) -> LockStory:
-    acquire = latest_call(trace, holder, "acquire", key)
+def lock_story(trace: RunTrace, holder: str, key: str, taking: Call | None = None) -> LockStory:
+    """`taking` is the `acquire` that took the lock away. It may be the holder's own, through a second `Lock`."""
+    acquire = latest_call(trace, holder, "acquire", key, other_than=taking)
     if acquire is None or acquire.end is None:
         return LockStory()
     writes = list(_writes_after(trace, acquire.order))

@@ -319,9 +319,8 @@ class Reader:
 
     def _controlled(self, event: Controlled) -> None:
         args = value_of(event.payload)
-        call = Call(
-            event.host, event.control, event.name, tuple(args) if isinstance(args, tuple | list) else (), event.at
-        )
+        name = "acquire" if event.name == "acquire_with_another" else event.name  # it calls a second `Lock`'s method
+        call = Call(event.host, event.control, name, tuple(args) if isinstance(args, tuple | list) else (), event.at)
         call.order = self._run_trace.events
         self._run_trace.calls.append(call)
         self._open_calls[event.control] = call

@@ -37,7 +37,7 @@ def subject_of(run: Case) -> Subject | None:
 def _of_a_store(case: ServiceCase) -> Subject | None:
     for call in case.calls:
         match call.name, call.args:
-            case "acquire" | "acquire_with_another" | "release", (str(name),):
+            case "acquire" | "release", (str(name),):
                 return Lock(case, name)
             case "get" | "put", (str(key), *_) if not case.is_waiting:  # no value of a key makes a clerk wait
                 return Key(case, key)

@@ -10,7 +10,10 @@ from functools import cached_property
 from pathlib import Path
 from typing import Any
 
+from msgspec.structs import replace
+
 from benchmarks.mutant_reports import catches
+from labrpc.wire.journal import Controlled
 from tester.clusters.run import Options, Run
 from tester.engine.attempt import Attempt, attempt
 from tester.engine.changed_commands import blame_changed_command
@@ -39,7 +42,7 @@ class Failure:
     @cached_property
     def events(self) -> list[Any]:
         """The events of the journal. Event number n is at index n - 1."""
-        return list(self.evidence.journal)
+        return [_as_the_solution_sees(event) for event in self.evidence.journal]
 
     @cached_property
     def deeds(self) -> Deeds:
@@ -48,6 +51,12 @@ class Failure:
     @cached_property
     def acts(self) -> Acts:
         return Acts(self.events)
+
+
+def _as_the_solution_sees(event: Any) -> Any:
+    """The test's `acquire_with_another` makes a second `Lock`, and calls its `acquire`."""
+    is_second_lock = type(event) is Controlled and event.name == "acquire_with_another"
+    return replace(event, name="acquire") if is_second_lock else event
 
 
 def _reported(made: Attempt, test: str, second: SecondRun, witness: Witness) -> Failure:

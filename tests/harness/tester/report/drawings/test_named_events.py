@@ -95,6 +95,19 @@ def test_a_lock_s_holder_and_who_wrote_over_it_are_told():
     ]
 
 
+def test_a_second_lock_object_of_the_holder_is_blamed_for_its_own_acquire():
+    first = done(10, 10, "c0", "acquire", "l"), put(11, 1, "c0", "me", 0)
+    events = run_of(*first, done(30, 5, "c0", "acquire_with_another", "l"))
+    journal = Journal()
+    for event in events:
+        journal.append(event)
+
+    verdict = ClerkRules(SimpleNamespace(journal=journal)).lock_taken("", "c0", "l", "c0")
+
+    rows = [line for line in told(story_of(Case(read(events), verdict))) if "acquire" in line]
+    assert rows == ["c0 acquire('l') returns", "x c0 acquire('l') returns"]
+
+
 def test_a_listing_says_who_holds_a_lock():
     assert [line for line in told(listing_of(read(LOCKS))) if "acquire" in line] == [
         "c1 acquire('l') returns (holds the lock for 0.010 s)",
