@@ -3,8 +3,10 @@
 from __future__ import annotations
 
 import ast
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping
 
+from labrpc.analysis.recording.recording import Origin
+from labrpc.analysis.recording.trail import Received, Trail
 from labrpc.wire.journal import Booted, Controlled, Delivered, Returned
 from tester.report.causes.chain import Link
 from tester.report.story.events import Kind
@@ -36,11 +38,30 @@ def examine_marks(failure: Failure, audit: Audit) -> None:
 
 
 def _has_decided_on_the_message(failure: Failure, link: Link, site: str) -> bool:
-    """Whether `site` is a shown decision, in a call that ran after a message had reached its host."""
-    line = link.lines[link.place_of(site)]
-    if site != link.deciding_site or not line.outcome:
+    """Whether the source has a decision at `site`, and the thread that received the call's message then ran it."""
+    recording, (file, _, line) = failure.evidence.recording, site.rpartition(":")
+    sent = recording.origins.get(link.handled)
+    if site != link.deciding_site or sent is None or int(line) not in _lines_of_decisions(recording.sources[file]):
         return False
-    return _has_arrived(failure, link._replace(event=link.handled))
+    trails = (trail for trail in failure.evidence.recorder.trails if trail.host == link.host)
+    return any(origin == sent for trail in trails for origin in _last_messages_at(trail, site))
+
+
+def _last_messages_at(trail: Trail, site: str) -> Iterator[Origin]:
+    """For each execution of `site`, yields the origin of the last message that its thread had received."""
+    thread_by_position = {turn.step: turn.thread for turn in trail.turns}
+    thread, origin_by_thread = None, {}
+    for position, entry in enumerate(trail):
+        thread = thread_by_position.get(position, thread)
+        if type(entry) is Received and not entry.is_applied:
+            origin_by_thread[thread] = entry.origin
+        elif type(entry) is str and entry.startswith(f"{site}@") and thread in origin_by_thread:
+            yield origin_by_thread[thread]
+
+
+def _lines_of_decisions(source: str) -> set[int]:
+    nodes = [node.pattern if isinstance(node, ast.match_case) else node for node in ast.walk(ast.parse(source))]
+    return {node.lineno for node in nodes if isinstance(node, ast.If | ast.While | ast.pattern)}
 
 
 def _has_made_a_row(failure: Failure, link: Link, site: str) -> bool:

@@ -42,7 +42,7 @@ class Check(Enum):
     RESTART_OF_A_CALL = "the host of a call that is said to run at a restart has restarted at that time"
     EVENT_OF_A_CALL = "the event in the heading of a call happened inside that call"
     CALL_HAS_A_ROW = "each call that the report shows has one row with its number"
-    MARKED_STATEMENT = "a marked statement was running when its call made its event, wrote a field or failed"
+    MARKED_STATEMENT = "a marked statement made its call's event, wrote a field, failed or decided on its message"
 
     # story_checks.py
     STORY_IN_ORDER = "story: the events are in the order of time, each host has a lane, and one event is the failure"

@@ -47,7 +47,8 @@ def _failures_of(mutant: str, test: str) -> list[Failure]:
 
 def _detached(failure: Failure) -> Failure:
     """Copies the journal, which is emptied when its run is closed."""
-    evidence: Any = SimpleNamespace(journal=failure.events, recording=failure.evidence.recording)
+    recording, recorder = failure.evidence.recording, failure.evidence.recorder
+    evidence: Any = SimpleNamespace(journal=failure.events, recording=recording, recorder=recorder)
     return dataclasses.replace(failure, evidence=evidence)
 
 
@@ -109,6 +110,17 @@ def _mark_the_first_lines(report: Report) -> Report:
     return dataclasses.replace(report, story=replace(report.story, marked_sites=marked_sites))
 
 
+def _mark_decisions_on_an_earlier_message(report: Report) -> Report:
+    """Calls each call's first condition a decision on the first message that was sent to its host."""
+    links, marked_sites = [], {}
+    for number, link in enumerate(report.causes.brief_chain, 1):
+        messages = [message.order for message in report.trace.messages.values() if message.target == link.host]
+        marked_sites[number] = next(line.site for line in link.lines if line.text.strip().startswith("if "))
+        links.append(link._replace(handled=min(messages), deciding_site=marked_sites[number]))
+    causes, story = report.causes._replace(brief_chain=links), replace(report.story, marked_sites=marked_sites)
+    return dataclasses.replace(report, causes=causes, story=story)
+
+
 def _log_row(host: str, text: str) -> Change:
     """Appends a row about the log of `host` to the story."""
 
@@ -160,6 +172,7 @@ CASES = [
     Case(Check.CALL_OF_AN_EVENT, _row(Kind.REPEAT, call=1), _NO_LEADER),
     Case(Check.CALL_HAS_A_ROW, _row(Kind.SENT, call=0)),
     Case(Check.MARKED_STATEMENT, _mark_the_first_lines),
+    Case(Check.MARKED_STATEMENT, _mark_decisions_on_an_earlier_message),
     Case(Check.FOLD_IS_TRUE, _row(Kind.FOLD, text="99.0 s later"), _WRONG_ENTRY),
     Case(Check.FOLD_IS_TRUE, _texts(" heartbeats", "0 heartbeats"), _WRONG_ENTRY),
     Case(Check.REPEAT_IS_TRUE, _row(Kind.REPEAT, text="no server asks for votes"), _NO_LEADER),
