@@ -145,6 +145,14 @@ def test_a_field_that_holds_the_snapshot_is_loaded_where_the_snapshot_is_read(tm
 
 
 @pytest.mark.slow
+def test_the_tester_s_own_read_of_the_snapshot_is_no_load(tmp_path):
+    report = report_of(plant_mutant("snapshot-not-saved", tmp_path), CATCHES["snapshot-not-saved"][0])
+
+    [finding] = report.causes.findings
+    assert finding.text.endswith(" in _restore)")
+
+
+@pytest.mark.slow
 @pytest.mark.parametrize("records", [True, False])
 def test_a_stuck_reader_is_shown_where_it_waits(tmp_path, records):
     line, wait = "        self.last_applied = index\n", "self.raft.get_state()[1] or threading.Event().wait()"
