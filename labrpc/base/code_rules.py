@@ -11,12 +11,16 @@ from labrpc.base.verdict import Rule
 LOST_VALUE = "lost-value"
 """The kind of diagnosis for a value that a message does not carry; see `labrpc.wire.lost_values`."""
 
+NUMBER_IDENTITY = "number-identity"
+"""The kind of diagnosis for `is` on a number that may grow; see `labrpc.compiler.identity_tests`."""
+
 RPC_UNDER_LOCK = "rpc-under-lock"
 """The kind of diagnosis for a call to another host by a thread that holds a lock."""
 
 WARNINGS = frozenset(
     {
         LOST_VALUE,
+        NUMBER_IDENTITY,
         RPC_UNDER_LOCK,
         "blocked-loop",
         "breach",

@@ -4,7 +4,8 @@
 
 Start with `bundle.py`, and with `instrument.py`, the pass that inserts the preemption points. `output_only.py` finds
 the statements that only print, and so take no virtual time. The other passes add calls for coverage, for the race
-detector, for recordings, for statements without effect, and for watching the variables of the Raft paper's Figure 2.
+detector, for recordings, for statements without effect, for tests of identity, and for watching the variables of the
+Raft paper's Figure 2.
 
 Within `labrpc`, this folder may import only the layers from `machine` down.
 """

@@ -102,6 +102,9 @@ class Kernel(CodeHost, Protocol):
     def charge(self, steps: int) -> None:
         """Charges the running thread the CPU time of `steps` preemption points. For work that has no such points."""
 
+    untimed_depth: int
+    """It is positive between `begin_untimed` and `end_untimed`."""
+
     def begin_untimed(self) -> None:
         """Stops the clock and preemption for the running thread, until it calls `end_untimed` or waits."""
 

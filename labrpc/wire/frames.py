@@ -295,9 +295,9 @@ class Diagnosis(_Frame, tag="Report", omit_defaults=True):  # stored recordings 
     These kinds fail the test: `boot`, `died`, `deadlock`, `spin`, `misuse` and `missing`. On real time there
     are also `process` (a child process died or sent garbage), and `disk` and `lab`, which do not blame the code under
     test. These kinds warn: `rpc-under-lock`, `wait-under-lock`, `foreign-release`, `never-awaited`, `breach`, `error`,
-    `lost-value`, `native`, and `exit`, which also crashes the host. `threads` answers a `Dump`; its `text` has one
-    thread name per line, or says where the overdue call is blocked. `site` is file:line. `detail` is a traceback or a
-    list of threads. The other fields are facts for the verdict; see `labrpc.base.code_rules`.
+    `lost-value`, `number-identity`, `native`, and `exit`, which also crashes the host. `threads` answers a `Dump`; its
+    `text` has one thread name per line, or says where the overdue call is blocked. `site` is file:line. `detail` is a
+    traceback or a list of threads. The other fields are facts for the verdict; see `labrpc.base.code_rules`.
     """
 
     at: int

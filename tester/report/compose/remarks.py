@@ -10,7 +10,7 @@ from collections import Counter
 from collections.abc import Sequence
 from typing import Literal, NamedTuple
 
-from labrpc.base.code_rules import CALLS_RETURN, LOST_VALUE, RPC_UNDER_LOCK
+from labrpc.base.code_rules import CALLS_RETURN, LOST_VALUE, NUMBER_IDENTITY, RPC_UNDER_LOCK
 from labrpc.base.host_names import host_title
 from labrpc.base.verdict import Verdict
 from labrpc.machine.stdlib.futures import UNRETRIEVED
@@ -150,7 +150,7 @@ def _concerns(warning: Verdict, verdict: Verdict) -> bool:
     """
     if warning.place and verdict.breaks(CALLS_RETURN):
         return True
-    if warning.rule == LOST_VALUE:  # it names the sender, but the harm is done at the receiver
+    if warning.rule in (LOST_VALUE, NUMBER_IDENTITY):  # these do their harm on other hosts too
         return True
     if not warning.hosts:
         return not topic_of(verdict).is_safety
