@@ -9,6 +9,7 @@ import subprocess
 import sys
 import time
 from pathlib import Path
+from typing import Any
 
 import psutil
 import pytest
@@ -46,16 +47,21 @@ IS_ENOUGH = (
 
 def confined(reason: str) -> tuple[dict[str, int], dict[str, object]]:
     """The errno of each attempt, and other facts about the child. `reason` says why there is no restricted view."""
+    attempts, facts = printed_by(CHILD, reason)
+    return attempts, facts
+
+
+def printed_by(program: str, reason: str) -> Any:
+    """Starts `program` as a fork server is started, and returns the JSON value that it prints."""
     if reason:
         root = str(Path(labrpc.__file__).parent.parent)
-        command = [sys.executable, "-c", CHILD, root, reason]
+        command = [sys.executable, "-c", program, root, reason]
     else:
-        command = [*bubblewrap.command(CHILD), bubblewrap.LAB, ""]
+        command = [*bubblewrap.command(program), bubblewrap.LAB, ""]
     environment = bubblewrap.environment()
     done = subprocess.run(command, env=environment, capture_output=True, text=True, timeout=20, check=False)
     assert done.returncode == 0, done.stderr
-    attempts, facts = json.loads(done.stdout)
-    return attempts, facts
+    return json.loads(done.stdout)
 
 
 @pytest.mark.slow
@@ -92,6 +98,48 @@ def test_without_namespaces_a_child_of_root_has_a_user_of_its_own_and_an_empty_f
     user, group, *_ = facts["ids"]  # type: ignore[misc]
     assert user == group >= 61184
     assert not facts["sees Python"]
+
+
+INHERITS = """
+import json, os, resource, sys
+sys.path.append(sys.argv[1])
+from labrpc.sandbox.confinement import Confinement
+
+def is_open(descriptor):
+    try:
+        return bool(os.fstat(descriptor))
+    except OSError:
+        return False
+
+def closerange(low, high, close=os.closerange):
+    tried.extend(range(low, high))
+    close(low, high)
+
+confinement, (other, keep), tried = Confinement(sys.argv[2]), os.pipe(), []
+limit = min(resource.getrlimit(resource.RLIMIT_NOFILE)[1], 70_000)
+resource.setrlimit(resource.RLIMIT_NOFILE, (limit, limit))
+for descriptor in (keep + 1, 200, limit - 1):
+    os.dup2(other, descriptor)
+os.closerange = closerange
+if pid := confinement.fork():
+    os.waitpid(pid, 0)
+else:
+    confinement.enter(keep)
+    os.write(1, json.dumps([list(filter(is_open, range(limit))), keep, len(tried)]).encode())
+    os._exit(0)
+"""
+
+
+@pytest.mark.slow
+@whole
+@pytest.mark.parametrize(
+    "reason",
+    [pytest.param("", marks=with_namespaces, id="namespaces"), pytest.param("no bubblewrap", id="no namespaces")],
+)
+def test_a_child_closes_all_inherited_descriptors_without_trying_every_number(reason):
+    left_open, kept, tried = printed_by(INHERITS, reason)
+    assert left_open == [0, 1, 2, kept]
+    assert tried < 20
 
 
 LANDLOCKED = """
