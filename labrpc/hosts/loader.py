@@ -636,11 +636,12 @@ def unpack_library(packed: bytes) -> None:
 
 
 def warm(*, ordered: bool = True) -> None:
-    """Compiles the library modules that hosts execute, so that processes forked from this one need not.
+    """Compiles and adapts the library modules that hosts use, so that processes forked from this one need not.
 
     Args:
         ordered: whether sets iterate in insertion order, as on virtual hosts.
     """
+    adapt_standard_modules()
     dataclasses.shared_module()
     file_modules.warm()
     for name in PRIVATE:
