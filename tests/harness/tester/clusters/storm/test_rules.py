@@ -77,10 +77,11 @@ def test_a_save_that_lacks_a_promise_fails_though_the_next_one_has_it(commit_und
 
 @pytest.mark.slow
 def test_correct_saves_are_restarted_and_show_their_term_and_entries(commit_under_probes, monkeypatch):
-    below, recover, promised, found = DurabilityProbe.saved_term_below, DurabilityProbe.recover, [], []
+    below, screen, promised, screened = DurabilityProbe.saved_term_below, DurabilityProbe.screen, [], []
     monkeypatch.setattr(DurabilityProbe, "saved_term_below", lambda *a: promised.append(a[1]) or below(*a))
-    monkeypatch.setattr(DurabilityProbe, "recover", lambda *a, **k: found.append(recover(*a, **k)) or found[-1])
+    monkeypatch.setattr(DurabilityProbe, "screen", lambda *a: screened.append(screen(*a)) or screened[-1])
     cluster = commit_under_probes()
+    found = [recovery for recovery in screened if recovery is not None]
     assert len(promised) >= 3 * 3
     assert max(promised) == cluster.agreed_term()
     assert 3 <= len(found) <= sum(isinstance(event, Saved) for event in cluster.journal)
