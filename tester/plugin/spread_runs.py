@@ -2,9 +2,10 @@
 
     pytest -m 2A --runs 100 --> a worker process of pytest-xdist for each core
 
-A small number of runs is spread too, if workers would have helped last time. An explicit `-n` always wins, and `-n 0`
-keeps all runs in one process. Runs also stay in one process if the options or the code need the terminal. They do so on
-the real clock too, where parallel runs would disturb each other.
+A small number of runs is spread too, if workers would have helped last time. The first time, the usual costs of the
+selected parts decide. An explicit `-n` always wins, and `-n 0` keeps all runs in one process. Runs also stay in one
+process if the options or the code need the terminal. They do so on the real clock too, where parallel runs would
+disturb each other.
 """
 
 from __future__ import annotations
@@ -15,15 +16,22 @@ from typing import Any
 import pytest
 
 from labrpc.base import editor_debugger
+from raftlab.labs import is_lab
+from tester.base.material import LABS
 from tester.engine.debugged_run import calls_breakpoint
 from tester.engine.nearest_code import nearest_code
 from tester.engine.worker_count import worker_count
+from tester.parts import TABLE, part_of
 from tester.plugin.run_times import RUN_TIMES, avoidable_seconds
 
 FEWEST_RUNS = 10
 """Workers are started if --runs is at least this. Fewer runs usually end before the workers are ready."""
 _LEAST_S = 4.0
 """Below `FEWEST_RUNS`, workers are started only if they could have saved at least this many seconds last time."""
+_SHARE_OF_A_GRADING = 1 / 3
+"""A run under pytest takes at least about this share of its time in the sandbox."""
+_NARROWING = "keyword", "deselect", "ignore", "ignore_glob", "lf", "maxfail", "stepwise"
+"""The options of pytest that may leave out an unknown share of a part's tests."""
 
 
 def spread(config: pytest.Config) -> None:
@@ -42,7 +50,33 @@ def spread(config: pytest.Config) -> None:
 
 
 def _is_worth_it(config: pytest.Config, runs: int) -> bool:
-    return runs >= FEWEST_RUNS or avoidable_seconds(config.rootpath / RUN_TIMES, selection_of(config)) >= _LEAST_S
+    if runs >= FEWEST_RUNS:
+        return True
+    seconds = avoidable_seconds(config.rootpath / RUN_TIMES, selection_of(config))
+    if seconds is not None:
+        return seconds >= _LEAST_S
+    option = config.option
+    if option.shrink or option.check_determinism or not config.pluginmanager.has_plugin("cacheprovider"):
+        return False  # this session's times are not saved, so nothing would correct a wrong estimate
+    grading_s = sum(TABLE[part].seed_s for part in _whole_parts(config))
+    return runs * grading_s * _SHARE_OF_A_GRADING >= _LEAST_S
+
+
+def _whole_parts(config: pytest.Config) -> set[str]:
+    """Returns the parts of which the session will surely run all tests. No test has been collected yet."""
+    option = config.option
+    if any(getattr(option, name, None) for name in _NARROWING):
+        return set()
+    root = config.rootpath.resolve()
+    if not is_lab(root):  # a course's folder has only the tests that the course adds to a part
+        return set()
+    places = [(config.invocation_params.dir / argument).resolve() for argument in config.args]
+    files = (file for file in (root / LABS).glob("test_*.py") if any(map(file.is_relative_to, places)))
+    parts = {part_of(file.relative_to(root).as_posix()) for file in files} & TABLE.keys()
+    if not option.markexpr:
+        return parts
+    # Each alternative selects a whole part only if it is nothing but a name. Parentheses could limit several of them.
+    return set() if "(" in option.markexpr else parts & {mark.strip() for mark in option.markexpr.upper().split(" OR ")}
 
 
 def selection_of(config: pytest.Config) -> str:

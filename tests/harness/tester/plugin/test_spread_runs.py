@@ -2,13 +2,16 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from pathlib import Path
 from types import SimpleNamespace
 
 import pytest
 
+from raftlab.labs import WHEELS
 from tester.engine.graded import graded_tests
 from tester.engine.worker_count import worker_count
+from tester.parts import TABLE
 from tester.plugin import spread_runs
 from tester.plugin.run_times import RUN_TIMES, RunTimes
 
@@ -22,6 +25,8 @@ WANTED = {
     "trace": False,
     "capture": "fd",
     "shrunk": None,
+    "shrink": False,
+    "check_determinism": False,
     "solution": None,
     "verbose": 0,
     "help": False,
@@ -35,11 +40,13 @@ WANTED = {
 }
 
 
-def workers(folder: Path, **changes: object) -> object:
+def workers(folder: Path, *paths: str, saves_times: bool = True, **changes: object) -> object:
     """How many workers xdist would start, with these options in place of `WANTED`."""
     option = SimpleNamespace(**{**WANTED, **changes})
     config = SimpleNamespace(
         option=option,
+        args=paths or ["tests/labs"],
+        pluginmanager=SimpleNamespace(has_plugin=lambda name: saves_times),
         rootpath=folder,
         invocation_params=SimpleNamespace(dir=folder),
     )
@@ -87,6 +94,59 @@ def test_a_few_runs_get_workers_only_if_workers_would_have_saved_time(tmp_path, 
     times.save("the same tests")
 
     assert workers(tmp_path, runs="1") == expected
+
+
+@pytest.fixture
+def lab(tmp_path, monkeypatch) -> Path:
+    """A lab in which part 2A is short, and parts 2B and 2C are long. Its files lack the long part 4A."""
+    (tmp_path / "tests" / "labs").mkdir(parents=True)
+    (tmp_path / WHEELS).mkdir()
+    for name, seconds in {"2A": 6, "2B": 30, "2C": 30, "4A": 30}.items():
+        monkeypatch.setitem(TABLE, name, replace(TABLE[name], seed_s=seconds))
+    for name in ("2a", "2b", "2c"):
+        (tmp_path / "tests" / "labs" / f"test_{name}_part.py").touch()
+    return tmp_path
+
+
+@pytest.mark.parametrize(
+    ("paths", "changes", "expected"),
+    [
+        ([], {}, 4),
+        (["."], {}, 4),
+        (["tests/labs/test_2b_part.py"], {}, 4),
+        ([], {"markexpr": "2a or 2b"}, 4),
+        ([], {"markexpr": "2A", "runs": "3"}, 4),
+        ([], {"markexpr": "2A"}, None),
+        ([], {"markexpr": "4A"}, None),
+        ([], {"markexpr": "not 2B"}, None),
+        ([], {"markexpr": "secret and (2A or 2B or 2C)"}, None),
+        (["tests/labs/test_2a_part.py"], {"markexpr": "2B"}, None),
+        (["tests/labs/test_2b_part.py::test_one"], {}, None),
+        (["tests/mine"], {}, None),
+        ([], {"keyword": "backup"}, None),
+        ([], {"lf": True}, None),
+        ([], {"maxfail": 1}, None),
+        ([], {"shrink": True}, None),
+        ([], {"saves_times": False}, None),
+    ],
+    ids=str,
+)
+def test_the_first_session_gets_workers_if_it_runs_long_parts_as_a_whole(lab, paths, changes, expected):
+    assert workers(lab, *paths, **{"runs": "1", **changes}) == expected
+
+
+def test_the_tests_that_a_course_adds_do_not_count_as_a_whole_part(lab):
+    (lab / WHEELS).rmdir()
+    assert workers(lab, runs="1") is None
+
+
+def test_the_measured_time_replaces_the_estimate(lab, monkeypatch):
+    monkeypatch.setattr(spread_runs, "selection_of", lambda _: "the same tests")
+    times = RunTimes(lab / RUN_TIMES, "virtual", lab)
+    times.add("test_of_missing_code", 0.01, passed=False, seed=1)
+    times.save("the same tests")
+
+    assert workers(lab, runs="1") is None
 
 
 def test_n_decides(tmp_path):
