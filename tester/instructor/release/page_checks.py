@@ -10,7 +10,7 @@ from collections.abc import Collection, Mapping
 from pathlib import Path
 
 from tester.instructor.release.release_rules import load_manifest
-from tester.instructor.release.solution_lines import leaks, secret_lines
+from tester.instructor.release.solution_lines import leaks_by_file, secret_lines
 
 MOST_QUOTED = 20
 """The most lines of the solutions that one page for instructors may quote."""
@@ -30,7 +30,7 @@ def leaks_in_pages(root: Path, files: Mapping[str, bytes], quoting: Collection[s
         For each such file, by name, an error message about its first leaked line.
     """
     secret = secret_lines(load_manifest(root))
-    found = {name: leaks(secret, {name: _text(name, content)}) for name, content in files.items()}
+    found = leaks_by_file(secret, {name: _text(name, content) for name, content in files.items()})
     return {name: lines[0] for name, lines in found.items() if len(lines) > (MOST_QUOTED if name in quoting else 0)}
 
 

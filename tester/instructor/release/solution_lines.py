@@ -78,14 +78,19 @@ def _pieces(line: str) -> set[str]:
 
 def leaks(secret: Mapping[str, str], tree: Mapping[str, bytes]) -> list[str]:
     """Returns an error for each solution line that occurs in `tree`. `secret` is the result of `secret_lines`."""
+    return [error for errors in leaks_by_file(secret, tree).values() for error in errors]
+
+
+def leaks_by_file(secret: Mapping[str, str], tree: Mapping[str, bytes]) -> dict[str, list[str]]:
+    """Returns the errors of `leaks` for each file of `tree`, sorted by the files' names."""
     search = Search(secret, whole_words=False)
-    found = []
-    for name, content in sorted(tree.items()):
-        text = content.decode("utf-8", "replace")  # a course's handout may have pictures
+    errors_by_file: dict[str, list[str]] = {name: [] for name in sorted(tree)}
+    for name, errors in errors_by_file.items():
+        text = tree[name].decode("utf-8", "replace")  # a course's handout may have pictures
         for line in search.within(text):
             number = text[: text.index(line)].count("\n") + 1
-            found.append(f"{name}:{number} contains a line of the solution (from {secret[line]}): {line}")
-    return found
+            errors.append(f"{name}:{number} contains a line of the solution (from {secret[line]}): {line}")
+    return errors_by_file
 
 
 class Search:

@@ -11,12 +11,14 @@ import sys
 from html.parser import HTMLParser
 from pathlib import Path
 from types import ModuleType
+from unittest.mock import patch
 from urllib.parse import unquote
 
 import pytest
 
 from tester.base.pages.document import chart_page
 from tester.base.pages.markup import Markup
+from tester.instructor.release import solution_lines
 from tester.instructor.release.front_files import filled
 from tester.instructor.release.page_checks import leaks_in_pages
 from tester.instructor.release.release_rules import load_manifest
@@ -206,7 +208,9 @@ def test_lines_of_the_solution_are_found_in_any_kind_of_file():
         "long.html": highlighted(lines),
     }
     files = {**wrong, "short.html": highlighted(lines[:3]), "plain.html": b"<p>Raft</p>"}
-    assert leaks_in_pages(ROOT, files, quoting=["short.html", "long.html"]).keys() == wrong.keys()
+    with patch.object(solution_lines, "Search", wraps=solution_lines.Search) as search:
+        assert leaks_in_pages(ROOT, files, quoting=["short.html", "long.html"]).keys() == wrong.keys()
+    assert search.call_count == 1, "the solution's lines must be indexed once, and not for each page"
 
 
 # ------------------------------------------------------------------ figures
