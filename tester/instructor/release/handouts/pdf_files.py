@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
+import functools
 import itertools
 import re
 from collections.abc import Callable, Sequence
 from typing import NamedTuple
 
+from labrpc.compiler.disk_cache import cached
 from labrpc.errors import UsageError
 from tester.instructor.release.handouts.pages import Pages, name_of
 
@@ -47,13 +49,22 @@ def pdf_files(pages: Pages, files: Sequence[str], printer: Printer) -> dict[str,
 
 def _fitted(pages: Pages, file: str, printer: Printer) -> tuple[float, bytes]:
     """Returns the first line height that fills enough of every page, or else the best one, and its PDF file."""
-    tried: dict[float, Printout] = {}
-    for line_height in _LINE_HEIGHTS:
-        tried[line_height] = printer(pages.on_paper(file, line_height))
-        if tried[line_height].end >= _FULL_ENOUGH:
-            break
-    best = max(tried, key=lambda line_height: tried[line_height].end)
-    return best, tried[best].pdf()
+
+    @functools.cache
+    def printout(line_height: float) -> Printout:
+        return printer(pages.on_paper(file, line_height))
+
+    def search() -> bytes:
+        full_enough = (height for height in _LINE_HEIGHTS if printout(height).end >= _FULL_ENOUGH)
+        best = next(full_enough, None) or max(_LINE_HEIGHTS, key=lambda height: printout(height).end)
+        return str(best).encode()
+
+    # Each layout takes about half a second, so the search's result is cached. The end of the usual layout stands for
+    # the machine's fonts and its WeasyPrint. Only the spacing comes from the cache, and never a PDF file.
+    usual = _LINE_HEIGHTS[0]
+    inputs = pages.on_paper(file, usual), repr((printout(usual).end, _LINE_HEIGHTS, _FULL_ENOUGH))
+    line_height = float(cached(search, *map(str.encode, inputs)))
+    return line_height, printout(line_height).pdf()
 
 
 def weasy_printer() -> Printer:

@@ -225,13 +225,39 @@ def test_a_command_stays_in_one_line_if_it_fits(pages):
     ],
     ids=["full enough", "a page is saved", "nothing is enough"],
 )
-def test_the_lines_are_spaced_so_that_no_page_is_half_empty(pages, ends, chosen):
+def test_the_lines_are_spaced_so_that_no_page_is_half_empty(pages, ends, chosen, tmp_path, monkeypatch):
+    monkeypatch.setenv("XDG_CACHE_HOME", str(tmp_path))
+
     def printer(html: str) -> Printout:
         [line_height] = re.findall(r'style="line-height: ([\d.]+)"', html)
         return Printout(line_height.encode, ends[line_height])
 
     made = pdf_files(with_page(pages, "text"), [OWN_PAGE], printer)
     assert made == {"ours.pdf": chosen.encode(), "all.pdf": chosen.encode()}
+
+
+@pytest.mark.parametrize(
+    ("text", "usual_end", "laid_out"),
+    [
+        ("text", 0.2, ["1.4", "1.48"]),
+        ("other text", 0.2, ["1.4", "1.34", "1.28", "1.48"]),
+        ("text", 0.3, ["1.4", "1.34", "1.28", "1.48"]),
+    ],
+    ids=["nothing has changed", "another text", "other fonts"],
+)
+def test_the_spacing_is_searched_again_only_after_a_change(pages, text, usual_end, laid_out, tmp_path, monkeypatch):
+    monkeypatch.setenv("XDG_CACHE_HOME", str(tmp_path))
+    ends, line_heights = {"1.4": 0.2, "1.34": 0.1, "1.28": 0.1, "1.48": 0.9}, []
+
+    def printer(html: str) -> Printout:
+        line_heights.extend(re.findall(r'style="line-height: ([\d.]+)"', html))
+        return Printout(line_heights[-1].encode, ends[line_heights[-1]])
+
+    pdf_files(with_page(pages, "text"), [OWN_PAGE], printer)
+    line_heights.clear()
+    ends["1.4"] = usual_end
+    made = pdf_files(with_page(pages, text), [OWN_PAGE], printer)
+    assert (line_heights[:-1], made["ours.pdf"]) == (laid_out, b"1.48")  # the last layout is that of all.pdf
 
 
 def test_a_picture_is_printed_in_its_light_colours():
