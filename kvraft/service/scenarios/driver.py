@@ -24,7 +24,9 @@ from kvraft.load import run as run_load
 from kvraft.service.client import Client, Refused, Unavailable
 from kvraft.service.process.cluster import last_words, node_ports
 from kvraft.service.process.signals import stopped_by_signals
+from kvraft.service.process.survey import named
 from kvraft.service.scenarios.direct_reads import Probes
+from kvraft.service.scenarios.earlier_release import check_release
 from kvraft.service.scenarios.faults import FAULTS, describe
 from kvraft.service.scenarios.network import Counts, Network
 from kvraft.service.scenarios.nodes import NodeProgram, Nodes
@@ -84,8 +86,8 @@ class Options:
     def __post_init__(self) -> None:
         if not 3 <= self.nodes <= 9:
             raise UsageError(f"nodes must be in 3..9, not {self.nodes}: a smaller cluster survives no fault")
-        if self.upgrade_from is not None and not Path(self.upgrade_from, "kvraft", "scenarios").is_dir():
-            raise UsageError(f"{self.upgrade_from} holds no release; name a checkout, or a pip install --target folder")
+        if self.upgrade_from is not None:
+            check_release(Path(self.upgrade_from))
         if not self.recover_within > 0:
             raise UsageError(f"recover_within must be more than 0, not {self.recover_within:g}")
 
@@ -230,9 +232,7 @@ class Run:
             stack.callback(self.nodes.close)
             for number in range(options.nodes):
                 self.nodes.start(number)
-            has_leader = self._await(lambda: self.nodes.leader() is not None, START_SECONDS, tick)
-            if not has_leader and not self.stop.is_set():
-                raise HarnessError(f"no leader in {START_SECONDS:g} s; node 0: {last_words(0, self.folder)}")
+            self._await_leader(tick)
             self._drive(tick)
             settled = self._settle(tick)
             self.progress.phase = "reading all keys once more"
@@ -251,6 +251,18 @@ class Run:
         return self._judge(checking.result(), settled, nothing_lost, until, counts)
 
     # -------------------------------------------------------------- the run
+
+    def _await_leader(self, tick: Callable[[], Any]) -> None:
+        """Raises HarnessError if the new cluster elects no leader. It needs all of its nodes for that."""
+        nodes = self.nodes
+        has_news = self._await(lambda: nodes.leader() is not None or bool(nodes.deaths), START_SECONDS, tick)
+        if self.stop.is_set():
+            return
+        if nodes.deaths:
+            number, code, last_line = nodes.deaths[0]
+            raise HarnessError(f"node {number} ended at its start, with exit code {code}: {last_line}")
+        if not has_news:
+            raise HarnessError(f"no leader in {START_SECONDS:g} s; node 0: {last_words(0, self.folder)}")
 
     def _drive(self, tick: Callable[[], Any]) -> None:
         """Runs the load, and the faults at the same time, until the load ends."""
@@ -457,6 +469,10 @@ class Run:
             self._notes.append("no node needed a snapshot, which is what this scenario is about; give it more seconds")
         if self._upgrades and self.options.upgrade_from is None:
             self._notes.append("without --upgrade-from the nodes ran this release from the beginning")
+        if self.options.upgrade_from is not None and self.nodes.outdated:
+            self._notes.append(
+                f"the run ended before the upgrade of {named(self.nodes.outdated)}; give it more seconds"
+            )
         if self._installed:
             self._notes.append(f"nodes brought up to date by a snapshot: {self._installed}")
 

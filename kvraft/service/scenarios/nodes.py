@@ -14,7 +14,7 @@ import subprocess
 import sys
 import threading
 import time
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass, field
 from pathlib import Path
@@ -23,6 +23,7 @@ from typing import IO, Any
 from kvraft.service.grpc_environment import grpc_environment
 from kvraft.service.process.cluster import last_words
 from kvraft.service.process.signals import wait_or_kill
+from kvraft.service.scenarios import earlier_release
 from kvraft.service.scenarios.network import Network
 
 STOP_SECONDS = 15.0
@@ -141,20 +142,26 @@ class Nodes:
                 "surroundings": seen.surroundings,
             }
             earlier = program.earlier if number in self.outdated else None
-            if earlier is None:  # by address, since the numbers change
+            environment = grpc_environment()
+            if earlier is None:
+                # By address, since the numbers change.
                 config["dial"] = {self.addresses[peer]: via for peer, via in self.network.dial[number].items()}
-            if self.ids[number] != number:
-                config["join"] = config.pop("peers")
+                if self.ids[number] != number:
+                    config["join"] = config.pop("peers")
+                command = [sys.executable, "-m", program.module, json.dumps(config)]
+            else:
+                command = earlier_release.serve_command(config)
+                environment["PYTHONPATH"] = str(earlier.absolute())  # with PYTHONSAFEPATH, `cwd` is not searched
             with open(self.folder / f"node-{number}.log", "ab") as output:
                 process = self._starter.submit(
                     subprocess.Popen,
-                    [sys.executable, "-m", program.module, json.dumps(config)],
+                    command,
                     stdin=subprocess.PIPE,
-                    stdout=subprocess.PIPE,
+                    stdout=subprocess.PIPE if earlier is None else output,
                     stderr=output,
                     start_new_session=True,
                     cwd=earlier,  # where Python looks first
-                    env=grpc_environment(),
+                    env=environment,
                 ).result()
             self._processes[number] = process
             if seen.surroundings.get("disk_full"):
@@ -164,8 +171,11 @@ class Nodes:
                 is_voter=self.ids[number] == number,
                 surroundings=seen.surroundings,
             )
-            assert process.stdout is not None
-            reader = threading.Thread(target=self._read, args=(number, process, process.stdout), daemon=True)
+            if process.stdout is None:
+                reports = earlier_release.reports_of(process, self._listen[number])
+            else:
+                reports = _reports_in(process.stdout)
+            reader = threading.Thread(target=self._read, args=(number, process, reports), daemon=True)
             reader.start()
             self._readers.append(reader)
 
@@ -313,14 +323,9 @@ class Nodes:
                 setattr(seen, name, report[name])
             self._tell(number, report)
 
-    def _read(self, number: int, process: subprocess.Popen[bytes], lines: IO[bytes]) -> None:
-        with lines:
-            for line in lines:
-                try:
-                    report = json.loads(line)
-                except ValueError:
-                    continue  # it died while it was writing the line
-                self._take_report(number, process, report)
+    def _read(self, number: int, process: subprocess.Popen[bytes], reports: Iterable[dict[str, Any]]) -> None:
+        for report in reports:
+            self._take_report(number, process, report)
         code = process.wait()
         with self._mu:
             # A process that has only just begun does not handle SIGTERM yet, and dies of it.
@@ -328,3 +333,12 @@ class Nodes:
             if not is_in_order and process.pid not in self._may_end:
                 self.deaths.append((number, code, last_words(number, self.folder)))
         self._mark_down(number, process)
+
+
+def _reports_in(lines: IO[bytes]) -> Iterator[dict[str, Any]]:
+    with lines:
+        for line in lines:
+            try:
+                yield json.loads(line)
+            except ValueError:
+                continue  # the node died while it was writing the line

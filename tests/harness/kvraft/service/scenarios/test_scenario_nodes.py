@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import asyncio
 import errno
-import io
 import os
 import signal
 import threading
@@ -95,7 +94,7 @@ def test_a_node_that_is_told_to_end_must_do_so_in_order(tmp_path, code, is_repor
     (tmp_path / "node-0.log").touch()
     process = nodes._processes[0] = mock.Mock(**{"poll.return_value": None, "wait.return_value": code})
     nodes.stop(0)
-    nodes._read(0, process, io.BytesIO())
+    nodes._read(0, process, [])
     assert bool(nodes.deaths) is is_reported
 
 
@@ -116,7 +115,7 @@ def test_a_report_that_is_read_after_its_node_has_ended_gives_no_role(tmp_path, 
     if is_restarted:
         nodes._processes[0], nodes.seen[0] = mock.Mock(), Seen(state="starting")
 
-    nodes._read(0, process, io.BytesIO(b'{"role": "leader", "term": 3}\n{"installed": 7}\n'))
+    nodes._read(0, process, [{"role": "leader", "term": 3}, {"installed": 7}])
 
     assert reports == [{"role": "down", "term": 0}, {}, {"installed": 7}]
     assert nodes.seen[0] == Seen(state="starting" if is_restarted else "down")

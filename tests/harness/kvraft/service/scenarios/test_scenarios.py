@@ -611,7 +611,7 @@ def test_a_run_that_is_ended_while_its_history_is_checked_has_its_verdict(tmp_pa
 
     network = mock.Mock(**{"counts.return_value": Counts({}, [])})
     monkeypatch.setattr(driver, "Network", lambda *arguments, **options: network)
-    monkeypatch.setattr(driver, "Nodes", mock.MagicMock())
+    monkeypatch.setattr(driver, "Nodes", mock.MagicMock(**{"return_value.deaths": []}))
     monkeypatch.setattr(driver, "Client", mock.MagicMock())
     monkeypatch.setattr(driver, "check", end_the_run)
     run = Run(SCENARIOS["leader-churn"], Options(seconds=20), tmp_path)
