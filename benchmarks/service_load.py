@@ -33,8 +33,10 @@ from typing import Any
 
 from benchmarks.ports import free_ports
 from kvraft.load import Histogram, Load, Recorded, Second, run
-from kvraft.service import AsyncClient, Unavailable
+from kvraft.service import AsyncClient, Client, Unavailable
 from kvraft.service.bench.machine import cpu_seconds, memory_bytes
+from kvraft.service.process.cluster import START_SECONDS
+from kvraft.service.process.new_store import statuses_of
 from kvraft.service.process.signals import wait_or_kill
 
 MODES = ("log", "index", "lease")
@@ -44,18 +46,24 @@ class Cluster:
     """Nodes as processes, on free ports, with data in a temporary directory.
 
     Attributes:
-        tree: the checkout whose code a node runs when it is started; None: this one.
         module: the module that stands for the command `kvraft`.
     """
 
-    def __init__(self, nodes: int, *options: str, tree: Path | None = None, module: str = "kvraft") -> None:
-        self.tree, self.module, self.founders = tree, module, nodes
+    def __init__(self, nodes: int, *options: str, module: str = "kvraft") -> None:
+        self.module, self.founders = module, nodes
         self.folder = Path(tempfile.mkdtemp(prefix="kvraft-bench-"))
         self.peers = [f"127.0.0.1:{port}" for port in free_ports(nodes)]
         self.options = options
         self.processes: list[Any] = [None] * nodes
         for node in range(nodes):
             self.start(node)
+        if nodes == 1:
+            self._found_store()
+
+    def _found_store(self) -> None:
+        with Client(self.peers) as client:
+            store = statuses_of(client, self.peers, START_SECONDS)[self.peers[0]].new_store
+            client.init(self.peers[0], store)
 
     def __enter__(self) -> Cluster:
         return self
@@ -70,7 +78,7 @@ class Cluster:
         command += ["--peers" if node < self.founders else "--join", ",".join(self.peers[: self.founders])]
         command += ["--data", str(self.folder / str(node)), *self.options]
         with open(self.folder / f"{node}.log", "ab") as output:
-            self.processes[node] = subprocess.Popen(command, stderr=output, stdout=output, cwd=self.tree)
+            self.processes[node] = subprocess.Popen(command, stderr=output, stdout=output)
 
     def join(self, address: str) -> None:
         """Starts the member that has been added at `address`."""

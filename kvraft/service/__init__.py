@@ -28,7 +28,7 @@ from kvraft.service.node import Node, Operation, Transport
 from kvraft.service.node.settings import Limits, Settings, Tls
 
 if TYPE_CHECKING:
-    from kvraft.service.client import AsyncClient, Client, Member, Refused, Unavailable, Watched
+    from kvraft.service.client import AsyncClient, Client, Member, Refused, Unavailable, Watched, WrongStore
     from kvraft.service.net.server import Server
 else:
 
@@ -55,4 +55,5 @@ __all__ = [
     "Transport",
     "Unavailable",
     "Watched",
+    "WrongStore",
 ]

@@ -16,7 +16,7 @@ from labrpc.base.command_help import PlainFlagsGroup
 from labrpc.base.lab_version import version_line
 
 _NODE_COMMANDS = ("serve", "cluster", "get", "put", "watch", "status", "transfer")
-_ADMIN_COMMANDS = ("member", "backup", "restore")
+_ADMIN_COMMANDS = ("init", "member", "backup", "restore")
 
 
 def _show_version(is_asked: bool) -> None:

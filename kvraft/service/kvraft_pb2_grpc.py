@@ -5,7 +5,7 @@ import warnings
 
 from kvraft.service import kvraft_pb2 as kvraft_dot_service_dot_kvraft__pb2
 
-GRPC_GENERATED_VERSION = '1.85.1'
+GRPC_GENERATED_VERSION = '1.86.1'
 GRPC_VERSION = grpc.__version__
 _version_not_supported = False
 
@@ -79,6 +79,11 @@ class KVStub:
                 request_serializer=kvraft_dot_service_dot_kvraft__pb2.RestoreRequest.SerializeToString,
                 response_deserializer=kvraft_dot_service_dot_kvraft__pb2.AdminResponse.FromString,
                 _registered_method=True)
+        self.Init = channel.unary_unary(
+                '/kvraft.KV/Init',
+                request_serializer=kvraft_dot_service_dot_kvraft__pb2.InitRequest.SerializeToString,
+                response_deserializer=kvraft_dot_service_dot_kvraft__pb2.AdminResponse.FromString,
+                _registered_method=True)
 
 
 class KVServicer:
@@ -148,6 +153,13 @@ class KVServicer:
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
+    def Init(self, request, context):
+        """Has the only node of a new cluster found its store, and answers once that is durable. It may be repeated.
+        """
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
 
 def add_KVServicer_to_server(servicer, server):
     rpc_method_handlers = {
@@ -194,6 +206,11 @@ def add_KVServicer_to_server(servicer, server):
             'Restore': grpc.unary_unary_rpc_method_handler(
                     servicer.Restore,
                     request_deserializer=kvraft_dot_service_dot_kvraft__pb2.RestoreRequest.FromString,
+                    response_serializer=kvraft_dot_service_dot_kvraft__pb2.AdminResponse.SerializeToString,
+            ),
+            'Init': grpc.unary_unary_rpc_method_handler(
+                    servicer.Init,
+                    request_deserializer=kvraft_dot_service_dot_kvraft__pb2.InitRequest.FromString,
                     response_serializer=kvraft_dot_service_dot_kvraft__pb2.AdminResponse.SerializeToString,
             ),
     }
@@ -439,6 +456,33 @@ class KV:
             target,
             '/kvraft.KV/Restore',
             kvraft_dot_service_dot_kvraft__pb2.RestoreRequest.SerializeToString,
+            kvraft_dot_service_dot_kvraft__pb2.AdminResponse.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
+    def Init(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(
+            request,
+            target,
+            '/kvraft.KV/Init',
+            kvraft_dot_service_dot_kvraft__pb2.InitRequest.SerializeToString,
             kvraft_dot_service_dot_kvraft__pb2.AdminResponse.FromString,
             options,
             channel_credentials,

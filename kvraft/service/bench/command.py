@@ -20,6 +20,7 @@ from kvraft.service.client import Client
 from kvraft.service.node.settings import parse_peers
 from kvraft.service.process.cluster import START_SECONDS, Cluster, node_ports, node_processes
 from kvraft.service.process.exits import DONE, FAILED, INTERRUPTED, one_line_errors
+from kvraft.service.process.new_store import found_own_store
 from kvraft.service.process.options import Access, with_access, with_fields
 from kvraft.service.process.signals import stopped_by_signals
 from kvraft.service.process.survey import Survey
@@ -232,7 +233,7 @@ def _measure(load: Load, cluster: Cluster, options: dict[str, Any], stop: thread
 
 
 def _wait_for_nodes(cluster: Cluster, options: dict[str, Any], stop: threading.Event) -> tuple[int, str]:
-    """Waits until every node of a local cluster answers.
+    """Waits until every node of a local cluster answers. If it has only one, founds its store.
 
     A remote cluster is asked only once, and an answer from one node is enough.
 
@@ -247,7 +248,9 @@ def _wait_for_nodes(cluster: Cluster, options: dict[str, Any], stop: threading.E
     with Client(cluster.addresses, **options) as client:
         while not stop.is_set():
             survey = Survey(client, cluster.addresses, 2.0)
-            if survey.answers and not (cluster.processes and survey.errors):
+            if cluster.processes and any(status.new_store for status in survey.answers.values()):
+                found_own_store(client, survey.answers)
+            elif survey.answers and not (cluster.processes and survey.errors):
                 down = [row.id for row in survey.rows if row.status is None and row.id not in survey.with_leader]
                 return len(survey.members.members), f"node {down[0]} did not answer" if down else ""
             if (problem := cluster.problem()) or time.monotonic() >= deadline:

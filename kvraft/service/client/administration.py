@@ -17,10 +17,11 @@ import grpc.aio
 from kvraft.service import kvraft_pb2 as pb
 from kvraft.service import kvraft_pb2_grpc as rpc
 from kvraft.service.client.backup_file import Add, Key, read_backup, writing_backup
-from kvraft.service.client.calls import Refused, Unavailable
+from kvraft.service.client.calls import Refused, Unavailable, WrongStore
 from kvraft.service.client.connections import Connections, raise_if_final, unary
 from kvraft.service.client.forks import with_fork_advice
 from kvraft.service.client.route import Route
+from kvraft.service.client.store_identity import StoreIdentity, Stranger
 from kvraft.service.node.service_store import parts_of
 
 
@@ -42,8 +43,9 @@ class Administration:
     Each `timeout` limits a single wait, so a whole backup or restore may take longer.
     """
 
-    def __init__(self, route: Route, connections: Connections, metadata: Any) -> None:
+    def __init__(self, route: Route, connections: Connections, metadata: Any, store: StoreIdentity) -> None:
         self._route, self._connections, self._metadata = route, connections, metadata
+        self._store = store
 
     async def change_members(self, remove: int | None, add: str, timeout: float) -> Any:
         """Asks the leader to remove or add a node, and returns the resulting `Members` message."""
@@ -97,6 +99,8 @@ class Administration:
                     attempt=attempt, number=number, part=part, key_bytes=key_bytes, value_bytes=value_bytes
                 )
                 await self._ask_leader(functools.partial(self._unary, "Restore", request), timeout)
+        except WrongStore:
+            raise
         except Refused:
             if not await self._holds(file, timeout):  # the restore may have succeeded, with its last answer lost
                 raise
@@ -136,8 +140,11 @@ class Administration:
                     # The call itself may take long, so detect a hung node first with a quick status request.
                     with route.observing(node):
                         status = await self._unary("Status", pb.StatusRequest(), stub, patience)
+                    await self._store.admit(node, status.store)
                     route.learn(status.members)  # a leader that removes itself cannot name its successor
                     answer = await call(stub, max(deadline - time.monotonic(), 0.0))
+            except Stranger as error:
+                detail = str(error)
             except (grpc.aio.AioRpcError, TimeoutError) as error:
                 if isinstance(error, grpc.aio.AioRpcError):
                     raise_if_final(error)
@@ -152,10 +159,12 @@ class Administration:
                 if answer.err != pb.WRONG_LEADER:
                     raise Refused(answer.detail)
                 detail = f"{node} is not the leader"
+                if status.problem:
+                    detail += f": {status.problem}"
                 route.target = answer.leader or node
             route.turn_away(node)  # tries the next node, unless the answer has named another as the leader
             await route.pause()
-        raise Unavailable(with_fork_advice(f"no answer in time: {detail}"))
+        raise Unavailable(with_fork_advice(f"no answer in time: {self._store.explain(detail)}"))
 
 
 def _checksum(keys: Iterable[Key]) -> int:

@@ -26,6 +26,10 @@ class NoRoom(Refused, Unavailable):
     """The leader has reached its limit of clients. Nothing was done, and a later attempt may succeed."""
 
 
+class WrongStore(Refused):
+    """The client's nodes belong to several stores, or all to another one than before. Nothing was done."""
+
+
 class Watched(NamedTuple):
     """A value of a watched key.
 

@@ -95,6 +95,10 @@ class Client:
         """See `AsyncClient.transfer_leadership`."""
         return self._loop.run(lambda: self._client.transfer_leadership(node, to, timeout=timeout), timeout)
 
+    def init(self, node: str, store: str, *, timeout: float = 10.0) -> None:
+        """See `AsyncClient.init`."""
+        self._loop.run(lambda: self._client.init(node, store, timeout=timeout), timeout)
+
     def change_members(self, *, remove: int | None = None, add: str = "") -> list[Member]:
         """See `AsyncClient.change_members`."""
         return self._loop.run(lambda: self._client.change_members(remove=remove, add=add), self._client.timeout)

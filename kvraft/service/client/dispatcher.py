@@ -16,6 +16,7 @@ While an answer is overdue, the client asks the node for its status, and keeps w
 from __future__ import annotations
 
 import asyncio
+import contextlib
 import time
 from collections.abc import Sequence
 from typing import TYPE_CHECKING, Any
@@ -24,11 +25,12 @@ import grpc.aio
 
 from kvraft.rpc import Err
 from kvraft.service import kvraft_pb2 as pb
-from kvraft.service.client.calls import Answer, Call, Closed, NoRoom, Refused, Unavailable
+from kvraft.service.client.calls import Answer, Call, Closed, NoRoom, Refused, Unavailable, WrongStore
 from kvraft.service.client.connections import Connections, is_final, is_over_limit
 from kvraft.service.client.forks import with_fork_advice
 from kvraft.service.client.neighbours import neighbours
 from kvraft.service.client.route import PROBE_SECONDS, Route
+from kvraft.service.client.store_identity import StoreIdentity, Stranger
 from kvraft.service.client.stream import Stream
 from kvraft.service.client.tasks import Tasks
 from kvraft.service.node.settings import CLIENT_MESSAGE_BYTES
@@ -61,11 +63,12 @@ class Dispatcher:
         route: Route,
         connections: Connections,
         metadata: tuple[tuple[str, str], ...],
+        store: StoreIdentity,
         tasks: Tasks,
         metrics: ClientMetrics | None,
     ) -> None:
         self._route, self._connections, self._metadata = route, connections, metadata
-        self._tasks, self._metrics = tasks, metrics
+        self._store, self._tasks, self._metrics = store, tasks, metrics
         self._loop = asyncio.get_running_loop()
         self.is_stopped = self._was_over_limit = False
         self._stream: Stream | None = None
@@ -149,28 +152,34 @@ class Dispatcher:
             await self._stream.close()  # first, so that the new stream may use its connection
         node = self._route.target
         try:
-            async with self._neighbours.turn_to_connect(self._connections.address_of(node)):
-                self._stream = await self._connect(node)
-        except (grpc.aio.AioRpcError, TimeoutError) as error:
+            self._stream = await self._connect(node)
+        except WrongStore as error:
+            self._refuse_queue(str(error), WrongStore)
+            self._route.turn_away(node)
+            return None
+        except (grpc.aio.AioRpcError, TimeoutError, Stranger) as error:
             await self._not_opened(node, error)
             return None
         self._was_over_limit = False
         return self._stream
 
     async def _connect(self, node: str) -> Stream:
-        stream = Stream(node, self._connections, self._metadata, self.on_results, self.on_lost, self._route.observe)
-        try:
-            async with asyncio.timeout(self._route.patience_with(node)):
-                await stream.open()
-        except BaseException:
-            await stream.close()
-            raise
+        async with contextlib.AsyncExitStack() as on_failure:
+            async with self._neighbours.turn_to_connect(self._connections.address_of(node)):
+                callbacks = self.on_results, self.on_lost, self._route.observe
+                stream = Stream(node, self._connections, self._metadata, *callbacks)
+                on_failure.push_async_callback(stream.close)
+                async with asyncio.timeout(self._route.patience_with(node)):
+                    await stream.open()
+            await self._store.admit(node, stream.store)  # before the client takes even a list of members from the node
+            on_failure.pop_all()
+        stream.listen()
         return stream
 
     async def _not_opened(self, node: str, error: BaseException) -> None:
         if isinstance(error, TimeoutError):
             self._route.be_more_patient(node)
-        detail = f"{node}: {self._connections.explain(node, error)}"
+        detail = str(error) if isinstance(error, Stranger) else f"{node}: {self._connections.explain(node, error)}"
         for call in self._queue:
             call.detail = detail
         was_over_limit, self._was_over_limit = self._was_over_limit, is_over_limit(error)
@@ -291,7 +300,7 @@ class Dispatcher:
             if call.done.done():
                 has_ended = True
             elif now > call.deadline:
-                detail = (stream is not None and call.sent_at and stream.delay) or call.detail
+                detail = self._store.explain((stream is not None and call.sent_at and stream.delay) or call.detail)
                 call.done.set_exception(Unavailable(with_fork_advice(f"no answer in time: {detail}")))
                 is_waiting = has_ended = True
             else:

@@ -21,7 +21,7 @@ from kvraft.service import kvraft_pb2 as pb
 from kvraft.service import kvraft_pb2_grpc as rpc
 from kvraft.service.client.calls import Call
 from kvraft.service.client.connections import Connections
-from kvraft.service.node.settings import ADMITTED, TAKES_MEMBERS
+from kvraft.service.node.settings import ADMITTED, STORE, TAKES_MEMBERS
 
 SHORT_BYTES = 4096
 """So few bytes cross even a slow link quickly."""
@@ -39,6 +39,7 @@ class Stream:
 
     Attributes:
         calls: the calls that were sent and not yet answered, by operation id.
+        store: the store that the node has named at the opening, or "".
         is_over: whether the stream has stopped taking operations.
         probed_at: when the latest probe was sent, in time.monotonic() seconds.
         confirmed_at: when a probe last showed that the node is the leader, has a majority and is at work.
@@ -56,6 +57,7 @@ class Stream:
     ) -> None:
         self.node = node
         self.calls: dict[int, Call] = {}
+        self.store = ""
         self.is_over = False
         self.probed_at = self.confirmed_at = self._answered_at = 0.0
         self.delay = ""
@@ -80,12 +82,17 @@ class Stream:
         return sum(call.size for call in self.calls.values()) < SHORT_BYTES
 
     async def open(self) -> None:
-        """Opens the stream. Raises AioRpcError if the node is unreachable or refuses this client."""
+        """Opens the stream; call `listen` next. Raises AioRpcError if the node is unreachable or refuses the client."""
         began = time.monotonic()
         self._call = rpc.KVStub(self._channel).Pipeline(metadata=(*self._metadata, TAKES_MEMBERS))
-        if ADMITTED not in dict(await self._call.initial_metadata() or ()):
+        metadata = dict(await self._call.initial_metadata() or ())
+        if ADMITTED not in metadata:
             await self._call.read()  # raises an error with the node's reason
+        self.store = metadata.get(STORE, "")
         self._on_response(self.node, time.monotonic() - began)
+
+    def listen(self) -> None:
+        """Begins to pass on what the node sends."""
         self._reader = asyncio.get_running_loop().create_task(self._read())
 
     async def send(self, calls: list[Call]) -> None:

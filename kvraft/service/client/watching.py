@@ -16,6 +16,8 @@ from kvraft.service.client.calls import Refused, Unavailable, Watched
 from kvraft.service.client.connections import Connections, is_over_limit, raise_if_final
 from kvraft.service.client.forks import with_fork_advice
 from kvraft.service.client.route import PAUSE_SECONDS, Route
+from kvraft.service.client.store_identity import StoreIdentity, Stranger
+from kvraft.service.node.settings import STORE
 
 log = logging.getLogger("kvraft.watch")  # if the program has not set up logging, warnings go to the standard error
 
@@ -28,6 +30,7 @@ class _Client(Protocol):
 
     connections: Connections
     metadata: Any
+    store: StoreIdentity
 
     @property
     def is_closed(self) -> bool: ...
@@ -50,6 +53,7 @@ async def watch(request: Any, client: _Client, route: Route, timeout: float | No
                     response_seconds = await _accepted(call, node, route, expired)
                     message = await call.read()
                 route.observe(node, response_seconds)  # only now, because `read` raises if the node was unreachable
+                await client.store.admit(node, dict(await call.initial_metadata() or ()).get(STORE, ""))
                 seen.expect_again()
                 while message is not grpc.aio.EOF:
                     if news := seen.news([message, *message.more], route):
@@ -68,6 +72,8 @@ async def watch(request: Any, client: _Client, route: Route, timeout: float | No
             reason = client.connections.explain(node, error)
             if is_over_limit(error):
                 search.no_room = reason
+        except Stranger as error:
+            reason = str(error)
         except TimeoutError:
             reason = search.reasons.get(node, "it does not answer")
         if is_served:
@@ -190,7 +196,7 @@ class _Seen:
         """Finds out why the watched node has not sent one of the `missing` keys, and returns the reason.
 
         It reads the key from the leader. If the leader's version is also older than the yielded one, the store was
-        replaced by an older store, and the watch forgets the missing keys. Otherwise the watched node is just lagging.
+        replaced by an older copy, and the watch forgets the missing keys. Otherwise the watched node is just lagging.
 
         Raises:
             Unavailable: no leader answers.

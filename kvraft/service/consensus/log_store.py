@@ -262,12 +262,17 @@ class LogStore(Contents):
             self._work.notify()
         return save
 
-    def write_first(self, name: str, write: Callable[[], object]) -> None:
+    def write_first(self, name: str, write: Callable[[], object], then: Callable[[], object]) -> None:
         """Schedules `write` on the writer thread, ahead of any later save. If `write` raises, the store fails.
 
-        `name` is the file that `write` writes, for messages.
+        `name` is the file that `write` writes, for messages. `then` is called on the store's thread afterwards.
         """
-        self._add_chore(lambda: self._files.in_folder(f"writing {name}", write))
+
+        def chore() -> None:
+            self._files.in_folder(f"writing {name}", write)
+            self._deliver(then)
+
+        self._add_chore(chore)
 
     def probe(self, on_missing: Callable[[SnapshotFile, Exception], object]) -> None:
         """Schedules a check on the writer thread that the disk and the directory still work.

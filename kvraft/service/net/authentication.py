@@ -12,8 +12,8 @@ from kvraft.service.net.channels import REMOVED, is_loopback, is_wildcard
 from kvraft.service.net.links import Links
 from kvraft.service.net.warnings import Warnings
 from kvraft.service.node import Node
-from kvraft.service.node.seen import lost_its_directory
-from kvraft.service.node.settings import Settings
+from kvraft.service.node.greeting import Greeting
+from kvraft.service.node.settings import STORE, Settings
 from labrpc.errors import UsageError
 
 Refusal = tuple[grpc.StatusCode, str]
@@ -60,14 +60,21 @@ class Admission:
 
     async def admit_client(self, context: Any) -> None:
         """Aborts the call unless the caller is a client of this cluster."""
-        await self._check("client", self._client_refusal(context), context)
+        await self._check("client", self._client_refusal(context) or self._store_refusal(context), context)
+
+    async def admit_to_store(self, context: Any) -> None:
+        """Like `admit_client`, but also aborts the call while the node has no store to name to the client."""
+        await self.admit_client(context)
+        if problem := self._node.founding.problem:
+            await context.abort(grpc.StatusCode.UNAVAILABLE, f"it {problem}")
 
     async def admit_operator(self, context: Any) -> None:
         """Aborts the call unless the caller has the credentials of a node.
 
         Operators need these credentials because whoever can add a node can obtain the whole log.
         """
-        await self._check("client", self._client_refusal(context) or self._certificate_refusal(context), context)
+        refusal = self._client_refusal(context) or self._certificate_refusal(context) or self._store_refusal(context)
+        await self._check("client", refusal, context)
 
     async def admit_peer(self, context: Any) -> int:
         """Returns the id of the calling peer. Aborts the call if the caller is not a peer."""
@@ -104,6 +111,14 @@ class Admission:
             )
         return grpc.StatusCode.UNAUTHENTICATED, "the token is not this cluster's"
 
+    def _store_refusal(self, context: Any) -> Refusal | None:
+        """Returns a refusal if the caller names the store that it means, and this node belongs to another one."""
+        meant = dict(context.invocation_metadata() or ()).get(STORE)
+        own = self._node.founding.store if self._node.is_started else ""
+        if meant and own and meant != own:
+            return grpc.StatusCode.FAILED_PRECONDITION, f"this node belongs to store {own}, not to store {meant}"
+        return None
+
     def _certificate_refusal(self, context: Any) -> Refusal | None:
         tls = self._settings.tls
         if tls is None or tls.authority is None or context.auth_context().get("x509_common_name"):
@@ -123,21 +138,21 @@ class Admission:
         is_possible = sender.isdigit() and (int(sender) >= settings.founding_size) == ("joined" in metadata)
         if problem := self._other_settings(metadata):
             return self._misfit(problem, context)
-        if is_possible and "joined" in metadata:
-            node.hear_from_added_node(int(sender))
         if not node.is_started:
             return _NOT_STARTED
-        if is_possible and (refusal := self._former_member_refusal(sender, metadata, context)):
+        greeting = Greeting.from_metadata(metadata)
+        is_other_node = is_possible and int(sender) != settings.id
+        if is_other_node and (refusal := self._former_member_refusal(int(sender), greeting, context)):
             return refusal
         if to in self._predecessors():  # the caller has yet to read of the replacement in its log
             return grpc.StatusCode.UNAVAILABLE, f"node {settings.id} has replaced node {to}"
-        if not is_possible or int(sender) == settings.id:
+        if not is_other_node:
             problem = f"node {sender!r} is no peer of node {settings.id} in a cluster of {settings.founding_size}"
             return self._misfit(problem, context)
         if self.is_twin(int(sender), metadata.get("run")):
             problem = f"another process answers at the address of node {sender}: the caller may be a copy of it"
             return self._misfit(problem, context)
-        node.meets(int(sender), metadata.get("directory"), is_waiting="waits" in metadata)
+        node.founding.meet(int(sender), greeting)
         return int(sender)
 
     def _other_settings(self, metadata: dict[str, Any]) -> str:
@@ -160,13 +175,14 @@ class Admission:
         own_id, peers = self._settings.id, self._settings.peers
         return [str(node) for node in range(own_id) if peers[node] == peers[own_id]]
 
-    def _former_member_refusal(self, sender: str, metadata: dict[str, Any], context: Any) -> Refusal | None:
-        """Returns a refusal if the caller has lost its directory, or was removed from the cluster."""
+    def _former_member_refusal(self, sender: int, greeting: Greeting, context: Any) -> Refusal | None:
+        """Returns a refusal if the caller's directory does not fit this node's, or if the caller was removed."""
         node = self._node
-        if node.seen.knows_otherwise(int(sender), metadata.get("directory")):
-            context.set_trailing_metadata((("lost-says", node.seen.record.directory),))
-            return self._misfit(lost_its_directory(int(sender)), context)
-        if node.members.committed.has_removed(int(sender)):
+        if objection := node.founding.objection(sender, greeting):
+            if node.seen.knows_otherwise(sender, greeting.directory):
+                context.set_trailing_metadata((("lost-says", node.seen.record.directory),))
+            return self._misfit(objection, context)
+        if node.members.committed.has_removed(sender):
             return grpc.StatusCode.NOT_FOUND, REMOVED.format(sender)
         return None
 

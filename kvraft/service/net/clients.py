@@ -22,7 +22,7 @@ from kvraft.service.node import Node, Operation
 from kvraft.service.node.budget import bytes_of
 from kvraft.service.node.pipeline import Pipeline
 from kvraft.service.node.reads import READ_MODES
-from kvraft.service.node.settings import ADMITTED, TAKES_MEMBERS
+from kvraft.service.node.settings import ADMITTED, STORE, TAKES_MEMBERS
 from kvraft.service.node.watches import Watch
 from labrpc.errors import UsageError
 
@@ -143,12 +143,12 @@ class Clients(Administration, Listener):
         return pb.GetResponse(value=value, version=version, err=pb.OK)
 
     async def Pipeline(self, _requests: Any, context: Any) -> None:
-        await self.admission.admit_client(context)
+        await self.admission.admit_to_store(context)
         await self._admit_one_more(self.streams, "clients are connected", context, is_final=self.node.is_leading)
         pipeline = Pipeline(self.node, self.callers.account(context), self._translate)
         try:
             with self.streams.one(), contextlib.ExitStack() as stack:
-                await greet(context, (ADMITTED, "yes"))
+                await greet(context, (ADMITTED, "yes"), (STORE, self.node.founding.store))
                 if TAKES_MEMBERS in dict(context.invocation_metadata() or ()).items():
                     stack.enter_context(self._sending_members(pipeline.send_members))
                 self.node.listeners.tell("client_connected", len(self.streams))
@@ -170,14 +170,14 @@ class Clients(Administration, Listener):
             self.node.listeners.tell("client_connected", len(self.streams))
 
     async def Watch(self, request: Any, context: Any) -> None:
-        await self.admission.admit_client(context)
+        await self.admission.admit_to_store(context)
         if not request.key and not request.prefix:
             await context.abort(grpc.StatusCode.INVALID_ARGUMENT, "the key is empty; with prefix, that means all keys")
         await self._admit_one_more(self.watches, "watches are open", context, is_final=True)
         most = self.node.settings.limits.watch_events
         watch = Watch(self.node.store, request, self.callers.account(context), most)
         with self.watches.one(), self._sending_members(watch.send_members):
-            await greet(context)
+            await greet(context, (STORE, self.node.founding.store))
             self._running_watches.add(watch)
             try:
                 if await self.readiness.catch_up():

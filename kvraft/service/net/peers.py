@@ -35,7 +35,7 @@ class Peers(Listener):
     def __init__(self, node: Node, admission: Admission) -> None:
         self.node, self.admission = node, admission
         self.streams = Streams()
-        # The open streams, by the peer's id and the id of its process (see `Seen.metadata`).
+        # The open streams, by the peer's id and the id of its process (see `Seen.run`).
         self._streams_of: defaultdict[tuple[int, str | None], Streams] = defaultdict(Streams)
         self._warnings = Warnings()
 
@@ -64,7 +64,8 @@ class Peers(Listener):
         try:
             with self.streams.one(), self._streams_of[peer, _metadata(context, "run")].one():
                 # A caller that finds no "format" expects a refusal.
-                await greet(context, ("format", str(FORMAT)), *self.node.seen.metadata, *for_clients)
+                own = ("format", str(FORMAT)), ("run", self.node.seen.run)
+                await greet(context, *own, *self.node.founding.greeting.as_metadata(), *for_clients)
                 while (frame := await context.read()) is not grpc.aio.EOF:
                     try:
                         self.node.receive(peer, frame.payload, functools.partial(_reply, outbox, frame.sequence))

@@ -58,8 +58,10 @@ class Readiness(Listener):
             return "it is stopping"
         if node.health.sickness:
             return node.health.sickness.text
+        if problem := node.founding.problem:
+            return f"it {problem}"
         if node.raft.leader_id is None:
-            return f"it {node.founding.problem}" if node.founding.awaited else "it knows no leader"
+            return "it knows no leader"
         if node.store.is_restoring:
             return RESTORING
         return "it is catching up with the log" if self.is_stale or not self._has_caught_up else ""

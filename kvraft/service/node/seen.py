@@ -1,6 +1,6 @@
 """Detects lost data. In seen.json, a node records the length of its log and the ids of its peers' directories.
 
-    seen.json    the directory's id, how many records the log had, the ids of the initial members' directories
+    seen.json    the directory's id, how many records the log had, the ids of the store and of its initial directories
     raft/owner   the directory's id again
 
 The log alone does not show whether it is an older copy, cut short, or another node's. seen.json does, because it is
@@ -15,6 +15,7 @@ from pathlib import Path
 
 import msgspec
 
+from kvraft.service.node.greeting import Greeting
 from kvraft.service.node.settings import Settings
 from labrpc.errors import UsageError
 from labrpc.storage.files import replace_durably
@@ -28,13 +29,15 @@ class Record(msgspec.Struct):
     directory: str
     # How many records had been written to the log at the node's last start or orderly stop.
     records: int = 0
-    # The id of the directory that each other founding member had when this node first met it.
+    # The id of the directory that each other founding member had when this node first met it, or heard of it.
     founders: dict[int, str] = {}
     # The node's address, and the inode of its directory, at its last start. The start of a copy does not update them.
     address: str = ""
     inode: int = 0
     # The initial members that this node must meet before it votes (see founding.py). Older files lack this field.
     awaited: list[int] | None = None
+    # The id of the node's store, once the node knows it.
+    store: str = ""
 
 
 def read_seen(data: Path) -> Record | None:
@@ -70,6 +73,7 @@ class Seen:
     """Reads, checks and updates the seen.json of one node. Nothing is written before `log_has` is called.
 
     Attributes:
+        run: a random id, which distinguishes this process from one that was started from a copy of the directory.
         is_copy: whether this node seems to run from a copy of its directory: both its address and the directory's inode
             have changed since its last start. It is always false for an initial member.
 
@@ -88,21 +92,12 @@ class Seen:
                 f"that starts from it may vote twice, or lack what it acknowledged. Put its own log back; if that is "
                 f"lost, so is the node: see kvraft member replace --help"
             )
-        self._run = secrets.token_hex(8)
+        self.run = secrets.token_hex(8)
         inode = settings.data.stat().st_ino
         is_elsewhere = record.address not in ("", settings.address) and record.inode != inode
         self.is_copy = settings.has_joined and is_elsewhere
         if not self.is_copy:
             record.address, record.inode = settings.address, inode
-
-    @property
-    def metadata(self) -> tuple[tuple[str, str], ...]:
-        """What the node tells its peers: the ids of its "directory" and of this "run", and whether it still "waits".
-
-        The run's id distinguishes this process from one that was started from a copy of the directory.
-        """
-        waits = (("waits", "yes"),) if self.record.awaited else ()
-        return ("directory", self.record.directory), ("run", self._run), *waits
 
     def await_founders(self) -> None:
         """Makes an initial member that has never entered a term wait for the others, unless it has begun to do so."""
@@ -115,26 +110,25 @@ class Seen:
         if not self._owner.exists():
             replace_durably(self._owner, f"{self.record.directory}\n".encode())
         self.record.records = records
-        self.save()
+        self.save(self.record)
 
     def knows_otherwise(self, peer: int, directory: str | None) -> bool:
         """Whether `peer` is known to have had a data directory with an id other than `directory`."""
         return self.record.founders.get(peer, directory) != directory
 
-    def meet(self, peer: int, directory: str | None, *, is_waiting: bool) -> bool:
-        """Records the directory of a founding member when it is first met. Returns whether `save` must be called.
+    def meet(self, peer: int, greeting: Greeting) -> None:
+        """Records the directories of initial members that `greeting` is the first to tell of. Call `save` next.
 
         For nodes that were added, `kvraft serve --join` does the check.
-
-        Args:
-            is_waiting: whether `peer` still waits for other initial members.
         """
-        if is_waiting and self._settings.has_joined:  # those members may yet refuse its directory
-            return False
-        if directory is None or peer >= self._settings.founding_size or peer in self.record.founders:
-            return False
-        self.record.founders = {**self.record.founders, peer: directory}  # another thread may be saving the old ones
-        return True
+        settings = self._settings
+        if greeting.is_waiting and settings.has_joined:  # the initial members may yet refuse its directory
+            return
+        told = {} if greeting.is_waiting else dict(greeting.founders or {})
+        if greeting.directory is not None:
+            told[peer] = greeting.directory
+        founders = {node: told[node] for node in range(settings.founding_size) if node in told and node != settings.id}
+        self.record.founders = founders | self.record.founders  # a new dict: another thread may be saving the old one
 
-    def save(self) -> None:
-        replace_durably(self._settings.data / SEEN, msgspec.json.encode(self.record) + b"\n")
+    def save(self, record: Record) -> None:
+        replace_durably(self._settings.data / SEEN, msgspec.json.encode(record) + b"\n")

@@ -17,6 +17,9 @@ ADMITTED = "admitted"
 If the key is absent, the client must read on, because a refusal may follow.
 """
 
+STORE = "store"
+"""The key of the metadata that holds a store's id."""
+
 TAKES_MEMBERS = ("takes-members", "yes")
 """A client sends this metadata to ask for the cluster's members on its stream."""
 

@@ -1,4 +1,4 @@
-"""The commands `kvraft member`, `backup` and `restore`."""
+"""The commands `kvraft init`, `member`, `backup` and `restore`."""
 
 from __future__ import annotations
 
@@ -19,6 +19,7 @@ from kvraft.service.client.backup_file import writing_backup
 from kvraft.service.node.settings import parse_peers
 from kvraft.service.node.stopped_node import read_stopped_node
 from kvraft.service.process.exits import one_line_errors
+from kvraft.service.process.new_store import found_on_request
 from kvraft.service.process.options import Access, AsJson, Nodes, Timeout, with_access
 from labrpc.base.output_paths import (
     DASH_HELP,
@@ -42,8 +43,38 @@ def register(app: typer.Typer) -> None:
     for change in (add, remove, replace):
         member.command()(change)
     app.add_typer(member, name="member")
-    for command in (backup, restore):
+    for command in (init, backup, restore):
         app.command()(command)
+
+
+@with_access
+def init(
+    access: Access,
+    nodes: Nodes,
+    store: Annotated[
+        str,
+        typer.Argument(
+            help="The ID of the new store, as shown in the node's log and by kvraft status.", show_default=False
+        ),
+    ] = "",
+    timeout: Timeout = 10.0,
+) -> None:
+    """Found the store of a new cluster that has only one node.
+
+    Such a node cannot tell its first start from a missing volume, so it serves
+    no clients until you have run this command. Start the node first. It then
+    logs the command with its ID, for example:
+
+      kvraft init 5f0c2a9be1d04c77
+
+    The ID fits only the data directory that the node has now. Repeating the
+    command therefore changes nothing, and never founds a second store.
+
+    The exit code is 0 if the store exists afterwards.
+    """
+    with one_line_errors(), access.connect(nodes, timeout) as client:
+        is_new = found_on_request(client, parse_peers(nodes), store, timeout)
+    print(f"store {store} is founded" if is_new else f"store {store} exists already; nothing was changed")
 
 
 @with_access

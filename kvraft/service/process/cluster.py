@@ -22,6 +22,7 @@ from rich.text import Text
 from kvraft.service.client import Client
 from kvraft.service.node.settings import check_reads
 from kvraft.service.process.display import console, status_lines, status_table
+from kvraft.service.process.new_store import found_own_store
 from kvraft.service.process.options import Access
 from kvraft.service.process.signals import stopped_by_signals, wait_or_kill
 from kvraft.service.process.survey import Survey
@@ -219,6 +220,8 @@ def _show(client: Client, cluster: Cluster, seconds: float | None, metrics_ports
             survey = Survey(client, cluster.addresses, REFRESH_SECONDS)
             if have_all_ended and not survey.answers:
                 return "all nodes have ended"
+            if not has_served:
+                found_own_store(client, survey.answers)
             has_served = has_served or not survey.problem
             rates = _rates(survey.answers, counts)
             if live is not None:

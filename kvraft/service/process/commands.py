@@ -224,7 +224,8 @@ def serve(
       kvraft serve --id 0 --peers a:7000,b:7000,c:7000 --data /var/lib/kvraft \\
         --token-file token
 
-    A new cluster serves clients once all of its nodes have started.
+    A new cluster serves clients once all of its nodes have started. A new cluster
+    of only one node also needs kvraft init.
 
     The exit code is 0 if the node was stopped by a signal or was removed from the
     cluster. It is 1 if the node failed or cannot start yet, for example because
@@ -473,7 +474,8 @@ def status(access: Access, nodes: Nodes, as_json: AsJson = False) -> None:
     The exit code is 1 if clients on this machine cannot use the cluster. This
     happens if no leader answers, if the leader cannot reach a majority, or if a
     backup has been only partly restored. It also happens if the leader is sick,
-    which means that its writes do not reach the disk or are not committed.
+    which means that its writes do not reach the disk or are not committed, or
+    if the nodes belong to different stores.
     """
     from google.protobuf.json_format import MessageToDict
 
@@ -515,7 +517,7 @@ def transfer(
     """
     with _errors(), access.connect(nodes, timeout) as client:
         deadline, ask_at, done = time.monotonic() + timeout, 0.0, f"node {to} is already the leader"
-        while not (survey := Survey(client, parse_peers(nodes), STATUS_SECONDS)).leads(to):
+        while not (survey := _survey_of_one_store(client, nodes)).leads(to):
             leader, now = survey.leader, time.monotonic()
             obstacle = survey.obstacle_to_leading(to)
             if now > deadline or not survey.answers:
@@ -527,6 +529,13 @@ def transfer(
                     client.transfer_leadership(leader.address, to, timeout=STATUS_SECONDS)
             time.sleep(0.1)
     print(done)
+
+
+def _survey_of_one_store(client: Client, nodes: str) -> Survey:
+    survey = Survey(client, parse_peers(nodes), STATUS_SECONDS)
+    if survey.mixture:
+        raise Refused(survey.mixture)
+    return survey
 
 
 # -------------------------------------------------------------- reading options

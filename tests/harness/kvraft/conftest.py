@@ -29,6 +29,7 @@ from kvraft.service.consensus.timing import Timing
 from kvraft.service.net.links import Links
 from kvraft.service.process.cluster import node_ports
 from kvraft.service.process.joining import join
+from kvraft.service.process.new_store import statuses_of
 from labrpc.base.child_processes import start_python
 from labrpc.storage.files import Files, RealFiles
 from tests.harness.conftest import ROOT
@@ -97,7 +98,25 @@ class LocalCluster:
         for number in range(nodes):
             self.start(number)
         self._watching = background_loop().later(self._stalls.watch())
-        eventually(lambda: not any(node.founding.awaited for node, _ in self.running.values()))
+        if nodes == 1 and self.node(0).founding.new_store:
+            self.found_store()
+        eventually(self._has_settled)
+
+    def _has_settled(self) -> bool:
+        """Whether all nodes may vote, and have opened their streams again after that."""
+        nodes = [node for node, _ in self.running.values()]
+
+        async def look() -> bool:
+            return all(
+                node.founding.may_vote and all(map(node.transport.is_connected, node.raft.others)) for node in nodes
+            )
+
+        return on_loop(look())
+
+    def found_store(self) -> None:
+        """Has node 0, the only one, found its store."""
+        founding = self.node(0).founding
+        on_loop(founding.found(founding.new_store))
 
     def settings(self, number: int, **options: Any) -> Settings:
         data = self.places.get(number, self.folder / str(number))
@@ -257,8 +276,10 @@ class Processes:
         self.processes: dict[int, subprocess.Popen[bytes]] = {}
         for number in range(nodes):
             self.start(number)
-        if nodes > 1:  # until then, the cluster would not survive the loss of a node
-            eventually(lambda: all("may now vote" in self.log(number) for number in range(nodes)))
+        if nodes == 1:
+            found_store(self.peers[0])
+        # Until then, the cluster would not survive the loss of a node.
+        eventually(lambda: all("may now vote" in self.log(number) for number in range(nodes)))
 
     def start(self, number: int, *options: str, data: Path | None = None) -> None:
         command = [sys.executable, "-m", "kvraft", "serve", "--id", str(number), "--peers", ",".join(self.peers)]
@@ -304,6 +325,12 @@ def processes(tmp_path: Path, patient_clients: None) -> Iterator[Callable[..., P
     yield make
     for cluster in clusters:
         cluster.close()
+
+
+def found_store(address: str, **options: Any) -> None:
+    """Waits until the only node of a new cluster answers, and has it found its store. `options` are for `Client`."""
+    with Client([address], **options) as client:
+        client.init(address, statuses_of(client, [address], 60)[address].new_store, timeout=60)
 
 
 def environment() -> dict[str, str]:

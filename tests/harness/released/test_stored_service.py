@@ -65,6 +65,8 @@ def test_the_service_opens_its_data_migrates_it_and_replaces_a_node(tmp_path, da
             cluster.stop(0)
             cluster.start(0)
             assert client.get("k7")[:2] == (value, version)
+        [store] = {node.founding.store for node, _ in cluster.running.values()}
+        assert store
     finally:
         cluster.close()
 

@@ -197,7 +197,7 @@ def test_a_founder_with_an_empty_directory_is_not_asked_for_its_vote_and_stops(l
     cluster.start(0)
     cluster.start(1, data=cluster.folder / "not mounted")
     eventually(cluster.node(1).failed.done)
-    assert is_logged(caplog, "node 1 is not called")
+    assert is_logged(caplog, "node 1 has another directory than before")
     assert not cluster.node(0).transport.is_connected(1)
     assert not cluster.node(0).failed.done()
     cluster.stop(1)

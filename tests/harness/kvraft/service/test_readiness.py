@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import concurrent.futures
+import shutil
 from types import SimpleNamespace
 from unittest import mock
 
@@ -94,15 +95,18 @@ def test_a_watch_without_a_majority_says_so_and_says_when_it_goes_on(local, capl
 
 @pytest.mark.slow
 @pytest.mark.parametrize("versions", [1, 2], ids=["an older version", "the same version"])
-def test_a_watch_follows_a_store_that_has_replaced_its_own(local, tmp_path, caplog, versions):
+def test_a_watch_follows_a_store_that_has_returned_to_an_older_copy(local, tmp_path, caplog, versions):
     cluster = local(1, timing=Timing(heartbeat=0.02, election=(0.05, 0.1)))
+    cluster.stop(0)
+    shutil.copytree(cluster.folder / "0", tmp_path / "copy")
+    cluster.start(0)
     with cluster.client() as client:
         for version in range(2):
             client.put("k", "lost", version)
         watch = client.watch("k", timeout=60)
         assert next(watch).version == 2
         cluster.stop(0)
-        cluster.start(0, data=tmp_path / "new")
+        cluster.start(0, data=tmp_path / "copy")
         for version in range(versions):
             client.put("k", "restored", version)
         assert next(watch)[:3] == ("k", "restored", versions)
@@ -132,9 +136,9 @@ def test_a_follower_serves_once_it_has_applied_what_a_leader_of_this_term_has_co
     log = SimpleNamespace(last_included_index=0, last_index=99, term_at=lambda index: 1 if index < 10 else 2)
     raft = SimpleNamespace(current_term=2, leader_id=1, commit_index=0, log=log, timing=Timing())
     store = SimpleNamespace(index=0, is_restoring=False)
-    well = SimpleNamespace(sickness=None)
+    well, founded = SimpleNamespace(sickness=None), SimpleNamespace(problem="")
     ready = readiness.Readiness(
-        SimpleNamespace(raft=raft, store=store, health=well, is_started=True, is_stopping=False)
+        SimpleNamespace(raft=raft, store=store, health=well, founding=founded, is_started=True, is_stopping=False)
     )
 
     def serves(at: float, committed: int, applied: int) -> bool:
@@ -167,7 +171,10 @@ def test_a_node_is_not_serving_before_it_drains(tmp_path, unused_address, monkey
     async def run() -> int:
         stopping = asyncio.Event()
         running = asyncio.create_task(serve._run(node, Server(node), stopping, None))
-        while not node.is_started or await health(settings.address) != "SERVING":
+        while not node.is_started:
+            await asyncio.sleep(0.02)
+        await node.founding.found(node.founding.new_store)
+        while await health(settings.address) != "SERVING":
             await asyncio.sleep(0.02)
         stopping.set()
         return await running

@@ -40,8 +40,9 @@ def opened(monkeypatch) -> Iterator[list[weakref.ref[Any]]]:
 
 @pytest.mark.slow
 def test_a_node_that_does_not_lead_is_asked_again_over_the_same_connection(local, opened):
-    cluster = local(0)
-    cluster.peers = [cluster.spare_address() for _ in range(3)]
+    cluster = local()
+    for number in range(3):
+        cluster.stop(number, graceful=False)
     cluster.start(2)  # alone, so that it never has a leader to name
     with Client([cluster.peers[2]], timeout=2.0) as client:
         with pytest.raises(Unavailable, match="is not the leader"):

@@ -250,7 +250,7 @@ def test_a_save_is_not_acknowledged_if_the_log_is_overwritten_meanwhile(tmp_path
     older = log.read_bytes()
     opened.save(1, 0, 0, 0, 1, [(1, b"a" * 10_000)])
     is_idle = threading.Event()
-    opened.store.write_first("nothing", is_idle.set)
+    opened.store.write_first("nothing", is_idle.set, lambda: None)
     eventually(is_idle.is_set)
     original = getattr(RealFile, moment)
 

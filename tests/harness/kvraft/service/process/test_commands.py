@@ -279,7 +279,7 @@ def test_a_cluster_that_is_killed_leaves_no_node_either(tmp_path):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("command", ["serve", "cluster", "get", "put", "watch", "status", "transfer"])
+@pytest.mark.parametrize("command", ["serve", "init", "cluster", "get", "put", "watch", "status", "transfer"])
 def test_help_says_what_a_command_does(command):
     result = kvraft(command, "--help")
     assert result.returncode == 0

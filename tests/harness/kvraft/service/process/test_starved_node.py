@@ -15,7 +15,7 @@ import pytest
 from kvraft.rpc import Err
 from kvraft.service import Client
 from kvraft.service.process.queued_stderr import MOST_MESSAGES
-from tests.harness.kvraft.conftest import environment
+from tests.harness.kvraft.conftest import environment, found_store
 from tests.harness.skips import NotApplicable
 from tests.harness.waiting import eventually
 
@@ -51,7 +51,7 @@ def start(tmp_path, unused_address, patient_clients):
     """A function that runs `prelude` and then a single node. It returns the process, a client and the address."""
     with contextlib.ExitStack() as stack:
 
-        def start_node(*options, prelude="", stderr):
+        def start_node(*options, prelude="", stderr, will_serve=True):
             address = unused_address()
             command = [
                 sys.executable,
@@ -64,6 +64,8 @@ def start(tmp_path, unused_address, patient_clients):
             command += ["--peers", address, "--data", str(tmp_path / "data"), *options]
             process = stack.enter_context(subprocess.Popen(command, stderr=stderr, env=environment()))
             stack.callback(process.kill)
+            if will_serve:
+                found_store(address)
             return process, stack.enter_context(Client([address], timeout=PATIENCE)), address
 
         yield start_node
@@ -97,7 +99,7 @@ def test_a_node_with_a_blocked_stderr_serves_and_obeys_sigterm(start, full_pipe)
     ids=["a wrong setting", "a hung disk", "a traceback"],
 )
 def test_a_node_with_a_blocked_stderr_exits_when_it_fails(start, full_pipe, options, prelude, code):
-    process, _, _ = start(*options, prelude=prelude, stderr=full_pipe[1])
+    process, _, _ = start(*options, prelude=prelude, stderr=full_pipe[1], will_serve=False)
 
     assert process.wait(PATIENCE) == code
 
