@@ -145,6 +145,11 @@ class Quorums(Check):
         """term -> its leader, in the order of the elections."""
         self.changes = 0
 
+    def possible_voters(self) -> list[set[str]]:
+        """Returns the voters of the last committed entry, and of each entry that may yet be committed."""
+        committed = max(self._committed.values(), default=0)
+        return [voters for (index, _), (voters, _) in self._voters.items() if index >= committed]
+
     def on_appended(self, server: str, entry: Record) -> None:
         index, term = entry.index, entry.term
         voters, changed_at = self._voters[index - 1, entry.previous_term]
@@ -216,6 +221,10 @@ class Recovery(Check):
         """(index, term) of an entry -> the term of the entry before it."""
         self.checked = 0
         """How often a node's files had acknowledged entries to show."""
+
+    @property
+    def has_seen_a_term(self) -> bool:
+        return any(self._terms.values())
 
     def on_message(self, message: Message, term: int) -> None:
         self._terms[message.source] = max(self._terms[message.source], term)

@@ -12,9 +12,11 @@ from typing import NamedTuple
 from labrpc.base.verdict import Verdict
 from tester.clusters.run import Run
 from tests.harness.conftest import ROOT
+from tests.harness.kvraft.service.simulated.life_storm import life_storm
 from tests.harness.kvraft.service.simulated.service_storm import service_storm
 
 SEEDS = range(1, 101)
+STORMS = {"service": service_storm, "life": life_storm}
 
 
 class Mutant(NamedTuple):
@@ -22,6 +24,7 @@ class Mutant(NamedTuple):
     before: str
     after: str
     seed: int
+    storm: str = "service"
 
     def source(self) -> str:
         """The text of the changed file."""
@@ -38,7 +41,7 @@ class Mutant(NamedTuple):
             for seed in seeds:
                 run = Run(seed)
                 try:
-                    service_storm(run, {self.file: changed})
+                    STORMS[self.storm](run, {self.file: changed})
                 except AssertionError as error:
                     return seed, Verdict.of(error)
                 finally:

@@ -166,10 +166,21 @@ class Work:
     def put_new_key(self, node: str) -> bool:
         return self._put(node, f"key {self._puts}", "index")
 
-    def demand_progress(self) -> None:
+    def visit(self, node: str) -> None:
+        """Reads the keys at `node` a few times, over long enough for the node to have elected itself."""
+        for _ in range(3):
+            self._cluster.sleep(0.4)
+            for key in sorted(self._versions):
+                self._get(node, key, "index")
+
+    def demand_a_put(self) -> None:
         cluster = self._cluster
         if not cluster.wait_until(lambda: self._put(cluster.leader, "a", "index"), within=30, every=0.2):
             raise CONVERGES.failed("no put succeeds within 30 s without any fault")
+
+    def demand_progress(self) -> None:
+        cluster = self._cluster
+        self.demand_a_put()
         if not cluster.wait_until(self._all_agree, within=30, every=0.2):
             states = {node: cluster.call(node, "state") for node in cluster.members}
             raise CONVERGES.failed(f"after 30 s without any fault, the members have these states: {states}")

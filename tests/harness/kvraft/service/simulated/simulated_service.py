@@ -16,6 +16,7 @@ from labrpc.base.project import Project
 from labrpc.storage.file_system.disks import Disks
 from tester.clusters.cluster import Cluster
 from tester.clusters.run import Run
+from tester.judge.convergence import CONVERGES
 from tester.judge.history_clock import HistoryClock
 from tester.judge.linearizability import NotLinearizable, refutation_of
 from tester.porcupine import KvInput, KvOutput, Model, Operation, kv_model
@@ -54,8 +55,18 @@ DISK_TIMEOUT = 1.0
 _PATIENCE_NS = 30_000_000_000
 
 
+CHANGE_SECONDS = 60
+"""Some leader must have made or refused a change of the members within this time, which includes the storm."""
+
+
+class ErasableDisks(Disks):
+    def erase(self, host: str) -> None:
+        """Gives `host`, which must be down, an empty disk."""
+        self._disks.pop(host, None)
+
+
 class SimulatedService(Cluster):
-    """Starts `founders` nodes.
+    """Starts `founders` nodes. If there is only one, founds its store, and repeats that request after each start.
 
     Args:
         settings: fields of each node's `Settings`.
@@ -81,7 +92,7 @@ class SimulatedService(Cluster):
         project = Project(sources, _ONLY_COMPUTE)
         run.options = dataclasses.replace(run.options, project=project, programs=_PROGRAMS, breaches_fail=True)
         super().__init__(run, founders + SPARE_HOSTS, program=f"{__package__}.programs.node_program", time_limit=300)
-        self.coordinator.disks = Disks(power_loss=power_loss)
+        self.coordinator.disks = self._disks = ErasableDisks(power_loss=power_loss)
         self.judge = ServiceJudge(self.coordinator, founders, self.n)
         self.history: list[Operation] = []
         self._history_clock = HistoryClock(self.coordinator)
@@ -89,12 +100,18 @@ class SimulatedService(Cluster):
         """(put, or the way of a get; its err) -> how many operations ended so."""
         self.members: list[str] = []
         """The nodes that have started, and are not known to be removed."""
+        self.removed: list[str] = []
         self.restarts = 0
         self._settings = {**settings, "founders": founders}
         self._config = {"timing": TIMING, "disk_timeout": DISK_TIMEOUT, "limits": dict(limits), "log_limit": log_limit}
         self._peers: dict[str, list[str]] = {}
         self._avoided_until: dict[str, float] = defaultdict(float)
         self._added = 0
+        self._founders = founders
+        self._store = ""
+        """The id with which the only founder was first asked to found its store."""
+        self._has_forgotten: dict[str, bool] = {}
+        """For each node that was erased, whether some node had entered a term by then."""
         for number in range(founders):
             self._join(number, [f"founder-{each}:7000" for each in range(founders)])
 
@@ -104,10 +121,25 @@ class SimulatedService(Cluster):
         self.start(number)
 
     def _boot(self, name: str) -> None:
+        was_erased = name in self._has_forgotten
+        if was_erased and int(name) >= self._founders:  # `kvraft serve --join` would refuse the empty directory
+            return
         if name in self.coordinator.hosts:
             self.restarts += 1
         settings = {**self._settings, "id": int(name), "peers": self._peers[name]}
-        self.coordinator.boot(name, self.program, self.names, {**self._config, "settings": settings})
+        past = {"was_erased": was_erased, "has_forgotten": self._has_forgotten.get(name, False)}
+        self.coordinator.boot(name, self.program, self.names, {**self._config, **past, "settings": settings})
+        if name == "0" and self._founders == 1:
+            self.spawn(self._init)
+
+    def _init(self) -> None:
+        """Asks node 0 to found its store, as if the operator had left the first such command in the node's unit."""
+        while self.coordinator.is_up("0"):
+            if (new_store := self.call("0", "new_store")) is not None:
+                self._store = self._store or new_store
+                self.call("0", "init", self._store)
+                return
+            self.sleep(0.01)
 
     def group(self, group: int | str) -> list[str]:
         """A storm draws its victims from these."""
@@ -174,15 +206,31 @@ class SimulatedService(Cluster):
         if adds:
             self._added += 1
         address = f"added-{self._added}:7000" if adds else ""
+        deadline = self.now + CHANGE_SECONDS
         while True:
+            if self.now > deadline:
+                raise CONVERGES.failed(f"no leader changes the members within {CHANGE_SECONDS} s")
             err, addresses = self.call(self.leader, "change", remove and int(remove), address) or ("", [])
             if err in ("OK", "INVALID"):
                 break
             self.sleep(0.1)
         if err == "OK" and remove in self.members:
             self.members.remove(remove)
+            self.removed.append(remove)
         if err == "OK" and address:
             self._join(addresses.index(address), addresses)
+
+    def erase(self, *nodes: str) -> None:
+        """Crashes the nodes, deletes their directories, and starts them with their old commands."""
+        for node in nodes:
+            if self.coordinator.is_paused(node):
+                self.network.resume(node)
+            if self.coordinator.is_up(node):
+                self.coordinator.crash(node)
+            self._disks.erase(node)
+            self._has_forgotten[node] = bool(self.judge.quorums.leaders) or self.judge.recovery.has_seen_a_term
+        for node in nodes:
+            self._boot(node)
 
     def restart(self, node: str, *, stops_first: bool) -> None:
         """Crashes a node and starts it again at once, unless it is down. With `stops_first` it stops in good order."""

@@ -7,6 +7,8 @@ storms end with a trial in the calm: hung disks, slow disks, lost logs, or a tra
 have a small budget, and watches, backups and gets whose readers are slow or read nothing. The values that are found in
 those readers' objects must stay within the budget. A storm fails if a node fails or logs an error, if the history is
 not linearizable, if the members do not reach the same state in the calm, or if a rule breaks.
+
+The storms of `life_storm.py` concentrate on founding, growing and shrinking, lost directories, and removed nodes.
 """
 
 from __future__ import annotations
@@ -18,7 +20,8 @@ import pytest
 
 from labrpc.wire.journal import Annotated, Faulted, Sent
 from tester.clusters.run import Run
-from tests.harness.kvraft.service.simulated.service_mutants import MUTANTS, SEEDS
+from tests.harness.kvraft.service.simulated.life_storm import life_storm
+from tests.harness.kvraft.service.simulated.service_mutants import MUTANTS, SEEDS, STORMS
 from tests.harness.kvraft.service.simulated.service_storm import service_storm
 
 pytestmark = pytest.mark.slow
@@ -29,12 +32,16 @@ def test_storm(lab_run: Run) -> None:
     service_storm(lab_run)
 
 
+def test_life(lab_run: Run) -> None:
+    life_storm(lab_run)
+
+
 @functools.cache
-def hash_of(seed: int) -> str:
+def hash_of(seed: int, storm: str = "service") -> str:
     """The journal's hash of a storm, which must pass."""
     run = Run(seed)
     try:
-        service_storm(run)
+        STORMS[storm](run)
         return run.journal_hash
     finally:
         run.discard()
@@ -42,6 +49,7 @@ def hash_of(seed: int) -> str:
 
 def test_a_seed_repeats_its_storm() -> None:
     assert hash_of(3) != hash_of(2) == hash_of.__wrapped__(2)
+    assert hash_of(2, "life") == hash_of.__wrapped__(2, "life")
 
 
 @pytest.mark.weekly
@@ -66,6 +74,21 @@ def test_storms_reach_every_part_of_the_node() -> None:
     assert wanted - seen.keys() == set()
 
 
+@pytest.mark.weekly
+def test_storms_reach_every_stage_of_a_clusters_life() -> None:
+    stages = ("killed at the founding", "founding begins again", "member lost", "only founder lost")
+    wanted = {("life", stage) for stage in (*stages, "removed node returns", "removed node returns empty")}
+    for seed in range(1, 80):
+        run = Run(seed)
+        try:
+            wanted -= life_storm(run).outcomes.keys()
+        finally:
+            run.discard()
+        if not wanted:
+            break
+    assert wanted == set()
+
+
 def test_every_mutant_fits_the_code() -> None:
     for mutant in MUTANTS.values():
         compile(mutant.source(), mutant.file, "exec")
@@ -79,4 +102,4 @@ def test_a_storm_catches_the_mutant(name: str) -> None:
     found = mutant.first_failure([mutant.seed, *SEEDS])
 
     assert found is not None
-    hash_of(found[0])  # without the mistake that storm passes
+    hash_of(found[0], mutant.storm)  # without the mistake that storm passes

@@ -1,7 +1,8 @@
 """Runs one node of the service on a simulated host, and tells the judge what no message shows.
 
 The run fails if the node fails, if it logs an error, or if an exception ends a callback or a task. A storm damages no
-disk, so there is no reason for any of these, except that a node which stops does not wait for a hung disk.
+disk, so there is no reason for any of these, except that a node which stops does not wait for a hung disk, and
+that a node whose directory was erased stops when a peer tells it so.
 """
 
 from __future__ import annotations
@@ -22,6 +23,7 @@ from kvraft.service.consensus.log_store import Change, Contents, LogStore, Save
 from kvraft.service.consensus.timing import Timing
 from kvraft.service.net.readiness import Readiness
 from kvraft.service.node import node as node_module
+from kvraft.service.node.founding import Founding
 from kvraft.service.node.operations import Operation
 from kvraft.service.node.settings import Limits, Settings
 from labrpc import annotate, message
@@ -81,12 +83,22 @@ class Durable:
     term: int
 
 
+@message
+@dataclass
+class MayVote:
+    """A node acts as a member of a store."""
+
+    store: str
+
+
 class Program(Listener, logging.Handler):
-    """The node's process. The test calls `operate`, `change`, `transfer`, `disk`, `problem`, `state` and `stop`."""
+    """The node's process. The test calls its public coroutines, such as `operate` and `change`."""
 
     def __init__(self, host: ProgramHost) -> None:
         logging.Handler.__init__(self, logging.ERROR)
         self._host = host
+        # The judge would hold the promises of a node's former directory against its new one.
+        self._tell = (lambda note: None) if host.config["has_forgotten"] else host.apply
         self._tasks: dict[asyncio.Task[None], None] = {}
         self._transport = RpcTransport(host.ends, self._spawn)
         timing = Timing(*host.config["timing"], disk_timeout=host.config["disk_timeout"])
@@ -146,7 +158,7 @@ class Program(Listener, logging.Handler):
 
     def _tap(self) -> None:
         """It is safe to change the node's modules, since each incarnation has its own."""
-        node, tell, config = self._node, self._host.apply, self._host.config
+        node, tell, config = self._node, self._tell, self._host.config
         for place, value in config["limits"].items():
             module, _, name = place.rpartition(".")
             assert hasattr(importlib.import_module(module), name), f"there is no {place}"
@@ -177,18 +189,24 @@ class Program(Listener, logging.Handler):
                 self._last_index = log.last_index
                 return save
 
+        class TappedFounding(Founding):
+            def _act(self) -> None:
+                super()._act()
+                if self.may_vote:
+                    tell(MayVote(self.store))
+
         def apply(index: int, command: bytes | None, apply: Any = node._apply) -> int:
             tell(ApplyMsg(command_valid=True, command=command, command_index=index))
             return apply(index, command)
 
-        node_module.LogStore, node._apply = TappedStore, apply
+        node_module.LogStore, node_module.Founding, node._apply = TappedStore, TappedFounding, apply
 
     def snapshot_installed(self, index: int, size: int) -> None:
-        self._host.apply(ApplyMsg(snapshot_valid=True, snapshot_index=index))
+        self._tell(ApplyMsg(snapshot_valid=True, snapshot_index=index))
 
     def members_changed(self) -> None:
         raft = self._node.raft
-        self._host.apply(InForce(raft.log.last_index, raft.log.last_term, raft.membership.voters))
+        self._tell(InForce(raft.log.last_index, raft.log.last_term, raft.membership.voters))
 
     def role_changed(self, role: str, term: int, leader: int | None) -> None:
         annotate("role", f"{role} in term {term}")
@@ -197,11 +215,16 @@ class Program(Listener, logging.Handler):
         annotate(mode, f"{gets} gets are confirmed")
 
     def failed(self, error: BaseException) -> None:
+        if self._is_refused(error):
+            self._spawn(self._transport.close())  # the process would exit
         if not self._error.done() and not self._is_excused(error):
             self._error.set_result(error)
 
     def _is_excused(self, error: object) -> bool:
-        return self._is_leaving and isinstance(error, TimeoutError)
+        return (self._is_leaving and isinstance(error, TimeoutError)) or self._is_refused(error)
+
+    def _is_refused(self, error: object) -> bool:
+        return self._host.config["was_erased"] and isinstance(error, UsageError)
 
     def emit(self, record: logging.LogRecord) -> None:
         if any(map(self._is_excused, record.args or ())):
@@ -223,6 +246,20 @@ class Program(Listener, logging.Handler):
     async def read(self, kind: str, pause: float, seconds: float) -> Found:
         """See `Readers.read`."""
         return await self._readers.read(kind, pause, seconds) if self._transport.has_started else []
+
+    async def new_store(self) -> str | None:
+        """See `Founding.new_store`. None while the node starts."""
+        return self._node.founding.new_store if self._transport.has_started else None
+
+    async def init(self, store: str) -> bool:
+        """Does what `kvraft init` asks for. Returns False if the node is still starting, or refuses."""
+        if not self._transport.has_started or self._node.is_stopping:
+            return False
+        try:
+            await self._node.founding.found(store)
+        except UsageError:
+            return False
+        return True
 
     async def change(self, remove: int | None, add: str) -> tuple[str, list[str]]:
         """See `Members.change`. Returns OK, INVALID or WRONG_LEADER, and the address of each number given out."""

@@ -22,6 +22,7 @@ from typing import Any
 from kvraft.service.consensus.events import Listener
 from kvraft.service.consensus.log_store import SnapshotFile
 from kvraft.service.node import Node
+from kvraft.service.node.greeting import Greeting
 from labrpc import decode, encode, message, rpc
 from labrpc.storage.wal import DiskCorruption
 from raft.messages import InstallSnapshotArgs
@@ -40,11 +41,11 @@ Answer = Callable[[Any], object]
 
 @message
 @dataclass
-class Greeting:
-    """Opens a stream, and answers that."""
+class Opening:
+    """Opens a stream, and answers that. `metadata` holds the sender's `Greeting`."""
 
     sender: int
-    directory: str
+    metadata: dict[str, str]
     stream: str
 
 
@@ -60,10 +61,20 @@ class Frame:
 
 @message
 @dataclass
+class Parcel:
+    """A snapshot, which is a call of its own."""
+
+    opening: Opening
+    message: Any
+
+
+@message
+@dataclass
 class Closed:
-    """The answer of a node that does not take the call."""
+    """The answer of a node that does not take the call. `lost_says` is its directory, if the caller had another."""
 
     is_removed: bool = False
+    lost_says: str = ""
 
 
 class Stream:
@@ -97,6 +108,7 @@ class RpcTransport(Listener):
         self._is_open = False
         self._links: dict[int, asyncio.Task[None]] = {}
         self._outgoing: dict[int, Stream] = {}
+        self._were_reset: set[int] = set()
         self._incoming: dict[str, Stream] = {}
         self._unanswered: dict[queue.SimpleQueue[Any], None] = {}
 
@@ -136,6 +148,7 @@ class RpcTransport(Listener):
         self._spawn(self._send_snapshot(peer, request, snapshot))
 
     def reset(self, peer: int) -> None:
+        self._were_reset.add(peer)
         if stream := self._outgoing.get(peer):
             stream.broken.set()
 
@@ -148,19 +161,34 @@ class RpcTransport(Listener):
     async def _link(self, peer: int) -> None:
         node, pause = self._node, PAUSE_SECONDS[0]
         while True:
-            own = Greeting(node.settings.id, node.seen.record.directory, f"{random.getrandbits(32):x}")
+            own = self._opening(f"{random.getrandbits(32):x}")
+            self._were_reset.discard(peer)
             answer = await self._ends[peer].acall("Peers.open", own, 1 + 10 * pause)
-            if isinstance(answer, Greeting):
-                assert node.meets(peer, answer.directory), f"node {peer} has another directory than before"
+            if peer in self._were_reset:
+                continue
+            if isinstance(answer, Opening) and self._meets(answer):
                 stream = self._outgoing[peer] = Stream(own.stream, peer)
                 node.on_connected(peer)
                 await stream.broken.wait()
                 self._disconnect(peer)
                 pause = PAUSE_SECONDS[0]
-            elif answer is not None and answer.is_removed:
+            elif isinstance(answer, Closed) and answer.is_removed:
                 node.members.learn_of_removal(peer)
+            elif isinstance(answer, Closed) and answer.lost_says:
+                node.founding.learn_of_loss(peer, answer.lost_says)
             await asyncio.sleep(pause * random.uniform(0.5, 1.0))
             pause = min(2 * pause, PAUSE_SECONDS[1])
+
+    def _opening(self, stream: str) -> Opening:
+        return Opening(self._node.settings.id, dict(self._node.founding.greeting.as_metadata()), stream)
+
+    def _meets(self, opening: Opening) -> bool:
+        """Passes a peer's greeting on to the node. Returns False if the node objects to it."""
+        founding, greeting = self._node.founding, Greeting.from_metadata(opening.metadata)
+        if founding.objection(opening.sender, greeting):
+            return False
+        founding.meet(opening.sender, greeting)
+        return True
 
     def _disconnect(self, peer: int) -> None:
         if stream := self._outgoing.pop(peer, None):
@@ -187,7 +215,7 @@ class RpcTransport(Listener):
         except (DiskCorruption, OSError) as error:
             self._node.cannot_read(snapshot, error)
         else:
-            answer = await self._ends[peer].acall("Peers.install", Frame("", 0, whole), None)
+            answer = await self._ends[peer].acall("Peers.install", Parcel(self._opening(""), whole), None)
         if not isinstance(answer, Frame):
             await asyncio.sleep(PAUSE_SECONDS[1])
         if self._is_open:
@@ -196,13 +224,11 @@ class RpcTransport(Listener):
     # -------------------------------------------------------------- the side that is called
 
     @rpc
-    async def open(self, greeting: Greeting) -> Any:
-        node, peer = self._node, greeting.sender
-        if refusal := self._refusal(peer):
+    async def open(self, opening: Opening) -> Any:
+        if refusal := self._refusal(opening):
             return refusal
-        assert node.meets(peer, greeting.directory), f"node {peer} has another directory than before"
-        self._incoming[greeting.stream] = Stream(greeting.stream, peer)
-        return Greeting(node.settings.id, node.seen.record.directory, greeting.stream)
+        self._incoming[opening.stream] = Stream(opening.stream, opening.sender)
+        return self._opening(opening.stream)
 
     @rpc
     def append(self, frame: Frame) -> Any:
@@ -211,10 +237,10 @@ class RpcTransport(Listener):
     elect = append  # by a name of its own, since a storm strikes when a host calls another method than before
 
     @rpc
-    def install(self, frame: Frame) -> Any:
-        return self._answer(lambda *args: self._spawn(self._take_snapshot(*args)), frame)
+    def install(self, parcel: Parcel) -> Any:
+        return self._answer(lambda *args: self._spawn(self._take_snapshot(*args)), parcel)
 
-    def _answer(self, take: Callable[[Frame, Answer], object], frame: Frame) -> Any:
+    def _answer(self, take: Callable[[Any, Answer], object], frame: Frame | Parcel) -> Any:
         """Has the event loop call `take`, and returns the first answer that is given."""
         if not self._is_open:
             return Closed()
@@ -240,9 +266,9 @@ class RpcTransport(Listener):
         if frame.number in stream.held:
             node.raft.loop.call_later(GAP_SECONDS, give_up)
 
-    async def _take_snapshot(self, frame: Frame, answer: Answer) -> None:
-        args = frame.message
-        if refusal := self._refusal(args.leader_id):
+    async def _take_snapshot(self, parcel: Parcel, answer: Answer) -> None:
+        args = parcel.message
+        if refusal := self._refusal(parcel.opening):
             answer(refusal)
             return
         try:
@@ -250,10 +276,18 @@ class RpcTransport(Listener):
         except OSError:  # the node fails if that is its disk's
             answer(Closed())
 
-    def _refusal(self, peer: int) -> Closed | None:
+    def _refusal(self, opening: Opening) -> Closed | None:
+        """Admits a caller as `kvraft.service.net.authentication` does."""
         if not self._is_open:
             return Closed()
-        return Closed(is_removed=True) if self._node.members.committed.has_removed(peer) else None
+        node, peer, greeting = self._node, opening.sender, Greeting.from_metadata(opening.metadata)
+        if node.founding.objection(peer, greeting):
+            is_lost = node.seen.knows_otherwise(peer, greeting.directory)
+            return Closed(lost_says=node.seen.record.directory if is_lost else "")
+        if node.members.committed.has_removed(peer):
+            return Closed(is_removed=True)
+        node.founding.meet(peer, greeting)
+        return None
 
 
 def _slowly(data: bytes) -> Iterator[bytes]:
