@@ -64,10 +64,10 @@ def quick_disks(monkeypatch) -> None:
     monkeypatch.setattr(os, "fsync", lambda handle: None)
 
 
-@pytest.mark.weekly
-def test_the_operators_guide_ends_with_a_backup(tmp_path, unused_port):
+def run_guide(page: str, tmp_path: Path, unused_port) -> str:
+    """Runs the bash blocks of a page about the service in one shell, and returns what they print."""
     pytest.importorskip("grpc", reason="the service needs gRPC: pip install 'raftlab[service]'")
-    script = "".join(block.text for block in of_kind("bash") if block.page == DOCS / "service" / "index.md")
+    script = "".join(block.text for block in of_kind("bash") if block.page == DOCS / "service" / page)
     for port in (7100, 7101, 7102):
         script = script.replace(f":{port}", f":{unused_port()}")
     (tmp_path / "guide.sh").write_text(script)
@@ -79,6 +79,17 @@ def test_the_operators_guide_ends_with_a_backup(tmp_path, unused_port):
             os.killpg(shell.pid, signal.SIGKILL)
     printed = (tmp_path / "printed").read_text()
     assert code == 0, printed
+    return printed
+
+
+@pytest.mark.weekly
+def test_a_store_of_one_node_is_founded_as_a_page_says(tmp_path, unused_port):
+    assert "OK, version 1" in run_guide("operations.md", tmp_path, unused_port)
+
+
+@pytest.mark.weekly
+def test_the_operators_guide_ends_with_a_backup(tmp_path, unused_port):
+    printed = run_guide("index.md", tmp_path, unused_port)
     shown = re.findall(r"prints `(.+?)`", (DOCS / "service" / "index.md").read_text())
     assert len(shown) == 3
     assert [line for line in shown if line not in printed] == []
