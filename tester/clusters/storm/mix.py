@@ -22,6 +22,9 @@ Job = Callable[[Draws, Any], object]
 ACTS = 16
 """The most acts that one step can have."""
 
+LENGTHS = (6, 10, 16)
+"""The numbers of steps that a storm can have. `python -m benchmarks.storm_yield` compares what they detect."""
+
 _TAKE_AWAY = ("disconnect", "partition", "pause", "crash", "hurry", "cut")
 _LASTING = {"slow disk": 2, "lag": 4, "echo": 6, "lose": 6}
 """The faults that may last for a whole storm. For example, `"lag": 4` means that lag does so in one storm of 4."""
@@ -101,7 +104,7 @@ class Mix:
         self._work_in_ten = random.choice(4, 7, 10) if any(self._jobs.values()) else 0
 
     def _draw_course(self, random: Draws) -> None:
-        self.steps = random.choice(6, 10, 16)
+        self.steps = random.choice(*LENGTHS)
         if self._hurries:  # its steps are shorter
             self.steps *= 2
         self._outage = random.below(self.steps) if random.one_in(8) else None

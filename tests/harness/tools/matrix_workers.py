@@ -23,7 +23,7 @@ def run_in_process(monkeypatch: pytest.MonkeyPatch, folder: Path) -> None:
             for name, content in task.files.items():
                 (solution / name).parent.mkdir(parents=True, exist_ok=True)
                 (solution / name).write_bytes(content)
-        return worker._answer(task, solution)
+        return worker.answer(task, solution)
 
     answer_with(monkeypatch, answer)
 

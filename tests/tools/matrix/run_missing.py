@@ -24,12 +24,13 @@ from tester.course.grading.worker_pool import LocalPool, Worker
 from tester.engine import code_fingerprint as fingerprint
 from tester.engine.pool import Limits, Lost
 from tester.engine.progress_line import ProgressLine
+from tester.instructor.samples.planted_changes import Planted
 from tests.tools.matrix.kept_results import Known, Results, StoredRun
 from tests.tools.matrix.planned_runs import WORKER, PlannedRuns, key_of, keys_of_tests
 
 CONTINUES = "stopped; the results are saved, and the same command, without --fresh, continues from there"
 
-_LIMITS = Limits(wall_s=3600.0, silence_s=600.0, memory=4 << 30)
+LIMITS = Limits(wall_s=3600.0, silence_s=600.0, memory=4 << 30)
 """Generous limits, meant only to catch a hung worker.
 
 A slow run is stopped by its own CPU limit instead, because CPU time does not depend on the machine's load.
@@ -77,7 +78,7 @@ def run_missing(
         with (
             TemporaryDirectory(prefix="raftlab-matrix-") as folder,
             ProgressLine(err, "starting the runs") as progress,
-            LocalPool(workers, Path(folder) / "work", limits=_LIMITS, program=WORKER) as pool,
+            LocalPool(workers, Path(folder) / "work", limits=LIMITS, program=WORKER) as pool,
         ):
             for plan, _ in pool.each(plans, make_runs):
                 finished += 1
@@ -101,7 +102,7 @@ def _new_trials(worker: Worker, root: Path, results: Results, plan: PlannedRuns[
     """Makes the missing runs of `plan` on `worker`, one after the other, and yields their results."""
     for number, (part, test, seed) in enumerate(plan.to_make(lambda: results.done(plan.subject))):
         if number == 0:
-            files, digest = _files(plan, root), plan.planted.fingerprint(root)
+            files, digest = files_of(plan.planted, root), plan.planted.fingerprint(root)
         answer = worker.do(Task(Job(digest, part, test, 0, seed), files, explain=False, schedule=plan.schedule))
         if isinstance(answer, Lost):
             raise HarnessError(f"the worker that ran {plan.planted.name} was lost: {answer.reason}")
@@ -114,9 +115,10 @@ def _new_trials(worker: Worker, root: Path, results: Results, plan: PlannedRuns[
         yield StoredRun(test, seed, **asdict(answer))
 
 
-def _files(plan: PlannedRuns[Any], root: Path) -> dict[str, bytes]:
+def files_of(planted: Planted, root: Path) -> dict[str, bytes]:
+    """Returns the Python files of a solution by their paths, as a worker needs them."""
     with TemporaryDirectory() as folder:
-        solution = plan.planted.plant(root, Path(folder))
+        solution = planted.plant(root, Path(folder))
         return {path.relative_to(solution).as_posix(): path.read_bytes() for path in solution.rglob("*.py")}
 
 

@@ -19,11 +19,11 @@ CPU_LIMIT_S = 120.0
 """The CPU time that one run may take: a mutant may loop forever."""
 
 
-def _answer(task: Task, solution: Path) -> Result:
+def answer(task: Task, solution: Path) -> Result:
     options = Options(solution=solution, schedule=task.schedule)
     with execute(RunSpec(task.job.test, task.job.seed, options, cpu_s=CPU_LIMIT_S)) as made:
         return Result.of(made)
 
 
 if __name__ == "__main__":
-    run_worker(_answer)
+    run_worker(answer)
