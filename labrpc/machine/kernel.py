@@ -8,7 +8,7 @@ run. Any other call returns before any other thread does anything, so code that 
 
 from __future__ import annotations
 
-from collections.abc import Callable, Hashable
+from collections.abc import Callable
 from typing import Any, Protocol, cast
 
 from labrpc.base import context
@@ -16,6 +16,7 @@ from labrpc.base.random_streams import Streams
 from labrpc.machine.green_thread import GreenThread
 from labrpc.machine.host_interface import CodeHost
 from labrpc.machine.observer import Observer
+from labrpc.machine.thread_makers import Makers
 from labrpc.wire.frames import Effect
 
 
@@ -79,8 +80,8 @@ class Kernel(CodeHost, Protocol):
     def may_hold(self) -> None:
         """May hold the running thread, which has just released a lock."""
 
-    def may_hold_at_start(self, place: Hashable) -> None:
-        """May hold the running thread, which is about to begin. `place` stands for the lines that have made it."""
+    def may_hold_at_start(self, makers: Makers) -> None:
+        """May hold the running thread, which is about to begin. `makers` are the lines that have made it."""
 
     long_wait_sites: set[str]
     """The lines of the code under test at which a long wait for a lock has been reported."""

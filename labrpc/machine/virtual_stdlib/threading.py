@@ -169,7 +169,7 @@ class Thread(HostObject):
 
     def _lab_main(self) -> None:
         if self._lab_host.is_holding:
-            self._lab_host.may_hold_at_start(tuple(self._lab_makers))
+            self._lab_host.may_hold_at_start(self._lab_makers)
         try:
             if self._lab_context is None:
                 self.run()

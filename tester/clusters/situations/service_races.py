@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 from tester.clusters.cluster import Task
-from tester.clusters.service_cluster import RSMCluster
+from tester.clusters.service_cluster import ReplicatedKVCluster, RSMCluster
 from tester.clusters.situations.holds import Hold, each_place
-from tester.clusters.situations.services import Service, service_on
+from tester.clusters.situations.services import Service, StoreService, service_on
 from tester.clusters.situations.situation import situation
 from tester.clusters.situations.stage import MOMENT, Stage
 
@@ -38,10 +38,47 @@ def delayed_request(stage: Stage) -> None:
         service.finish_promptly(first, second)
 
 
+@situation("pauses one thread of a follower's service, and gives that server a request as leader", cluster=RSMCluster)
+def overtaken_request(stage: Stage) -> None:
+    """Checks that the request is executed only after the one that the previous leader has answered."""
+    service = service_on(stage)
+    for hold in each_place(stage, package=_SERVICE, is_single=True):
+        stage.elect(1, [0, 2])
+        with hold.catching():
+            service.write([0, 2])
+            stage.send([0, 2])
+        stage.elect(0, [1, 2])
+        stage.turn(0, [1, 2])
+        call = _write_briefly(service)
+        stage.aim("the new leader gets a request while a thread is held", hold.has_caught)
+        hold.release()
+        service.finish(call)
+        stage.catch_up([1, 2])
+
+
+@situation("pauses a thread of the leader's service during a get, until a put is done", cluster=ReplicatedKVCluster)
+def overtaken_get(stage: Stage) -> None:
+    """Checks that a get which begins after the put does not receive the answer that was meant for the older get."""
+    service = StoreService(stage)
+    stage.elect(0, [1, 2])
+    service.write([1, 2])
+    for hold in each_place(stage, package=_SERVICE, is_single=True):
+        with hold.catching():
+            old_get = _awaited_briefly(stage, service.begin_get())
+        put = _write_briefly(service)
+        stage.aim("a put returns while an older get waits", put.done and not old_get.done)
+        new_get = _awaited_briefly(stage, service.begin_get())
+        hold.release()
+        service.finish(old_get, put, new_get)
+
+
 def _write_briefly(service: Service) -> Task:
-    """Makes a request, and waits until it is committed. Returns the call, which a held thread may keep waiting."""
-    call = service.begin()
-    service.stage.cluster.wait_until(lambda: call.done, within=_COMMIT_TIME, every=MOMENT / 2)
+    return _awaited_briefly(service.stage, service.begin())
+
+
+def _awaited_briefly(stage: Stage, call: Task) -> Task:
+    """Waits until the request of `call` is committed. Returns the call, which a held thread may keep waiting."""
+    stage.cluster.wait_until(lambda: call.done, within=_COMMIT_TIME, every=MOMENT / 2)
     return call
 
 

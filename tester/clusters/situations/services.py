@@ -10,7 +10,7 @@ from __future__ import annotations
 
 import reprlib
 from abc import ABC, abstractmethod
-from collections.abc import Iterable
+from collections.abc import Callable, Iterable
 from typing import NamedTuple, cast
 
 from tester.clusters.clerks import Clerk
@@ -197,12 +197,19 @@ class StoreService(Service):
         self._cluster.sleep(MOMENT)
         return call
 
+    def begin_get(self) -> Task:
+        """Makes a request that reads the key."""
+        return self._call(Clerk.get, _KEY)
+
     def _put(self) -> Task:
-        """Starts a `put` call, and waits until its request is on its way to the server that acts."""
         self._puts += 1
+        return self._call(Clerk.put, _KEY, f"value {self._puts}", self._version)
+
+    def _call(self, method: Callable[..., object], *args: object) -> Task:
+        """Calls `method` of an idle clerk, and waits until its request is on its way to the server that acts."""
         clerk = self._idle.pop() if self._idle else self._cluster.clerk()
         before = self.stage.clients_requests[clerk.name]
-        call = self._cluster.spawn(clerk.put, _KEY, f"value {self._puts}", self._version)
+        call = self._cluster.spawn(method, clerk, *args)
         self._clerks[call] = clerk
         self.stage.until(
             lambda: self.stage.clients_requests[clerk.name] > before, "a clerk asks the leader", every=0.001
@@ -210,7 +217,7 @@ class StoreService(Service):
         return call
 
     def finish(self, *calls: Task) -> None:
-        self.stage.until(lambda: all(call.done for call in calls), "put returns")
+        self.stage.until(lambda: all(call.done for call in calls), "the clerks' calls return")
         self._idle += [self._clerks.pop(call) for call in calls]
         get = self._cluster.spawn(self._idle[-1].get, _KEY)
         self.stage.until(lambda: get.done, "get returns")

@@ -130,6 +130,19 @@ def entries_across_a_snapshot(stage: Stage) -> None:
     stage.agree([1, 4])
 
 
+@situation("lets a follower compact entries that the leader still sends", servers=5, compacting=(1,))
+def unacknowledged_snapshot(stage: Stage) -> None:
+    """Checks that the follower gets the next entry once all faults have ended, whatever it answers at first."""
+    stage.elect(0, range(5))
+    stage.send(range(5), rounds=1)
+    _commit_without_replies(stage)
+    has_snapshot = stage.cluster.wait_until(lambda: _has_snapshot(stage, 1), within=2)
+    stage.aim("the follower compacts entries before the leader knows that it has them", has_snapshot)
+    stage.commit([3, 4])
+    stage.end_faults()
+    converge(stage.cluster, within=CATCH_UP_TIME)
+
+
 @situation("sends followers a snapshot that is older than their state", servers=5, compacting=(0, 1))
 def snapshot_behind_the_state(stage: Stage) -> None:
     """Checks that neither a follower with its own snapshot nor one without goes back to the snapshot's index."""
@@ -231,6 +244,17 @@ def empty_logs(stage: Stage) -> None:
     stage.elect(1, [2, 3])
     stage.send([2, 3], rounds=3)  # the leader is idle, with no entry after its snapshot
     stage.agree([2, 3, 4])
+
+
+@situation("crashes the leader when every log ends with a snapshot, and then ends all faults", compacting=(0, 1, 2))
+def candidates_without_entries(stage: Stage) -> None:
+    """Checks that a candidate offers the index and the term of its snapshot, without which nobody votes for it."""
+    _lead_for(stage, 0, [1, 2], SNAPSHOT_AT)
+    _await_snapshot(stage, 0, 1, 2)
+    stage.aim("no entry follows the snapshot", stage.last_applied(0) == SNAPSHOT_AT)
+    stage.cluster.crash(0)
+    stage.end_faults()
+    converge(stage.cluster)
 
 
 @situation("delivers the reply to a snapshot after the leader's log has grown", compacting=(0,))

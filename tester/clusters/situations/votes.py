@@ -7,7 +7,20 @@ from labrpc.wire.journal_search import latest
 from tester.clusters.chosen_leader import set_slow
 from tester.clusters.raft_cluster import ELECTION_TIMEOUT
 from tester.clusters.situations.situation import situation
-from tester.clusters.situations.stage import COPY, HOLD, NotReached, Stage, first, only_to, replies, requests
+from tester.clusters.situations.stage import (
+    COPY,
+    DROP,
+    HOLD,
+    MOMENT,
+    PASS,
+    NotReached,
+    Screen,
+    Stage,
+    first,
+    only_to,
+    replies,
+    requests,
+)
 from tester.judge.progress import SAME_TERM
 from tester.trace.payload_decoding import message_body
 from tester.trace.raft_exchanges import APPEND, VOTE
@@ -108,6 +121,24 @@ def deposed_by_a_reply(stage: Stage) -> None:
     stage.turn(1, [0, 2])
     stage.release(1, aim="the deposed leader answers its rival")
     stage.term(1)  # the judge checks the role that it reports
+
+
+@situation("delivers a refusal to a former candidate that has voted in the refusal's term", servers=5)
+def late_refusal(stage: Stage) -> None:
+    """Checks that a reply clears no vote if its term is newer only than that of its request (Fig. 2, All Servers)."""
+    stage.campaign(0, [1, 2, 3], _holding_requests_to(3), replies(DROP, VOTE))
+    stage.campaign(2, [0, 4], requests(HOLD, VOTE))
+    stage.elect_at_once(1, [0, 3])
+    stage.aim("two candidates share a term", stage.shown_term(1) == stage.shown_term(2))
+    stage.release(0, aim="server 3 answers the old request of server 0")
+    stage.cluster.sleep(MOMENT)
+    # A forgotten vote makes server 2 the second leader of the term.
+    stage.release(2, aim="the voter answers a second candidate")
+    stage.term(2)  # the judge checks the role that it reports
+
+
+def _holding_requests_to(server: int) -> Screen:
+    return lambda flight: requests(HOLD, VOTE)(flight) if flight.rpc.target == str(server) else PASS
 
 
 @situation("lets a candidate ask for the votes of servers that are several terms ahead")

@@ -10,7 +10,7 @@ from labrpc.base.verdict import RULES, Verdict
 from labrpc.errors import InvariantViolation
 from labrpc.virtual.host import Host
 from tester.clusters.run import Plan
-from tester.clusters.situations import commits, logs, races, saves, snapshots
+from tester.clusters.situations import commits, logs, races, saves, snapshots, votes
 from tester.clusters.situations.holds import each_place
 from tester.clusters.situations.situation import situation
 from tester.clusters.situations.stage import HOLD, NotReached, replies
@@ -80,6 +80,9 @@ SCRIPT_BY_MUTANT = {
     "known-term-spares-the-comparison-after-a-pre-vote": logs.vote_after_a_refusal,
     "late-thread-asks-in-the-next-election": races.repeated_candidate,
     "late-thread-adds-to-the-old-election": races.straggling_candidate,
+    "vote-reply-compared-with-the-request-term": votes.late_refusal,
+    "append-behind-the-snapshot-refused": snapshots.unacknowledged_snapshot,
+    "candidate-with-compacted-log-has-term-0": snapshots.candidates_without_entries,
 }
 
 

@@ -13,6 +13,7 @@ from tester.clusters.situations.services import CounterService
 from tester.clusters.situations.situation import situation
 from tester.instructor.samples.correct_designs import load_all
 from tester.judge.graded_rules import DISTINCT_RESULTS, GETS_ITS_RESULT, OWN_RESULT, RIGHT_COUNT
+from tester.judge.linearizability import LINEARIZABLE
 from tests.harness.conftest import ROOT
 from tests.harness.solutions import attempt, changed_reference, plant, plant_mutant
 from tests.harness.tester.clusters.situations_in import situations_in
@@ -58,6 +59,8 @@ MUTANTS = [
     ("polled-result-found-by-its-index", service_races.reused_result, DISTINCT_RESULTS),
     ("snapshot-answers-all-it-covers", submits.covered_by_a_snapshot, OWN_RESULT),
     ("snapshot-thread-takes-the-lock-first", service_races.delayed_snapshot, RIGHT_COUNT),
+    ("each-request-on-its-own-thread", service_races.overtaken_request, DISTINCT_RESULTS),
+    ("get-joins-one-under-way", service_races.overtaken_get, LINEARIZABLE),
 ]
 
 
