@@ -78,7 +78,8 @@ def trials_of(worker: Worker, subject: Subject) -> list[Trial]:
 
 def detected_within(runs: int, trials: Sequence[Trial]) -> int:
     """Counts the mutants that one of their first `runs` runs detects."""
-    return len({trial.subject.mutant.name for trial in trials if trial.is_detected and trial.number <= runs})
+    detections = [trial.subject for trial in trials if trial.is_detected and trial.number <= runs]
+    return len({(subject.test, subject.mutant.name) for subject in detections})
 
 
 def passing_cost(trials: Sequence[Trial]) -> float:

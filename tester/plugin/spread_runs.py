@@ -28,7 +28,7 @@ FEWEST_RUNS = 10
 """Workers are started if --runs is at least this. Fewer runs usually end before the workers are ready."""
 _LEAST_S = 4.0
 """Below `FEWEST_RUNS`, workers are started only if they could have saved at least this many seconds last time."""
-_SHARE_OF_A_GRADING = 1 / 3
+_SHARE_OF_A_GRADING = 1 / 4
 """A run under pytest takes at least about this share of its time in the sandbox."""
 _NARROWING = "keyword", "deselect", "ignore", "ignore_glob", "lf", "maxfail", "stepwise"
 """The options of pytest that may leave out an unknown share of a part's tests."""

@@ -16,12 +16,16 @@ from tester.base import stored_files
 FEW_RUNS = 4
 """The default runs of a test that catches some bugs only with some seeds, or that we have not measured."""
 
+STORM_RUNS = 8
+"""The default runs of a storm. `python -m benchmarks.storm_yield` shows what further runs would detect."""
+
 FULL_RUNS = 20
-"""The default runs of a test that consists of random faults, or that measures a pass rate."""
+"""The default runs of a test that measures a pass rate."""
 
 _NEED_FEW_RUNS = frozenset(
     {
         "test_workers_crash_and_stall",
+        "test_many_elections",
         "test_busy_servers",
         "test_only_one_can_lead",
         "test_snapshot_late",
@@ -81,8 +85,8 @@ def run_count(setting: int | str | None, part: str, test: str, policy: str) -> i
 
 
 def _default_runs(part: str, test: str) -> int:
-    if test.endswith("_storm") or test == "test_many_elections":  # further seeds have found bugs in real solutions
-        return FULL_RUNS
+    if test.endswith("_storm"):
+        return STORM_RUNS
     measured = tuned_table(_MEASURED).get(part)
     if measured is None or test not in measured.tests:  # a course's own test may depend on chance, or skip some seeds
         return FEW_RUNS

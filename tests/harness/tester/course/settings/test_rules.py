@@ -21,7 +21,7 @@ from tester.course.settings.course_rules import Rules
 from tester.course.settings.days_late import days_in
 from tester.course.settings.grading_options import graded_here
 from tester.course.settings.point_rules import LateRule, TestRule
-from tester.course.settings.run_counts import FEW_RUNS
+from tester.course.settings.run_counts import FEW_RUNS, STORM_RUNS
 from tester.course.settings.seeds import HiddenSeeds, PublicSeeds, read_secret, read_seeds
 from tester.course.submission.read_submission import digest_of
 from tester.course.submission.submission import Submission
@@ -60,7 +60,7 @@ def test_the_example_loads_and_says_what_its_comments_say():
 def test_without_a_file_every_run_must_pass_for_the_points_in_the_tests():
     found = rules_in(None)
     assert found.parts == ("2A", "2B", "2C", "2D", "3A", "3B", "4A", "4B")
-    assert {each.runs for each in found.tests} == {1, FEW_RUNS, 20}
+    assert {each.runs for each in found.tests} == {1, FEW_RUNS, STORM_RUNS}
     assert rule(found, "test_initial_election").points == 10
     assert rule(found, "test_many_elections").earned(19) == 0
     assert found.points_of("2A") == sum(test.points for test in graded_tests("2A")) > 10
@@ -390,7 +390,7 @@ def test_jobs_are_of_the_parts_that_there_is_something_for():
 
 
 def test_more_runs_than_seeds_are_told():
-    with pytest.raises(UsageError, match=r"20 runs .* has only 2; add seeds, or use --runs 2"):
+    with pytest.raises(UsageError, match=r"8 runs .* has only 2; add seeds, or use --runs 2"):
         check_runs(rules_in(None), PublicSeeds([1, 2]))
     check_runs(rules_in(None), HiddenSeeds(SECRET))
 

@@ -15,7 +15,7 @@ import pytest
 from labrpc.errors import UsageError
 from tester.course.grading.job_plan import jobs_of
 from tester.course.settings.course_rules import Rules
-from tester.course.settings.run_counts import _NEED_FEW_RUNS, FEW_RUNS, run_count, tuned_table
+from tester.course.settings.run_counts import _NEED_FEW_RUNS, FEW_RUNS, STORM_RUNS, run_count, tuned_table
 from tester.course.settings.seeds import HiddenSeeds
 from tester.course.submission.submission import Submission
 from tester.instructor.grade.cost_of_runs import cpu_seconds, cpu_time_sentence
@@ -54,12 +54,12 @@ def test_policies_that_measure_a_share_have_20_runs(text):
     assert set(runs(text).values()) == set(runs(TUNED + text).values()) == {20}
 
 
-def test_by_default_only_the_tests_that_depend_on_chance_have_20_runs():
+def test_by_default_only_the_tests_that_depend_on_chance_run_more_than_once():
     rules = course("", parts=[part.name for part in LAB_PARTS])
     storms = {rules.of_part(part.name)[-1].test for part in LAB_PARTS}
-    assert {rule.test for rule in rules.tests if rule.runs == 20} == {*storms, "test_many_elections"}
+    assert {rule.test for rule in rules.tests if rule.runs == STORM_RUNS} == storms
     assert {rule.test for rule in rules.tests if rule.runs == FEW_RUNS} == _NEED_FEW_RUNS
-    assert {rule.runs for rule in rules.tests} == {1, FEW_RUNS, 20}
+    assert {rule.runs for rule in rules.tests} == {1, FEW_RUNS, STORM_RUNS}
 
 
 def test_by_default_a_courses_own_tests_run_more_than_once():
@@ -81,6 +81,7 @@ def test_the_manual_gives_the_default(page):
     text = " ".join((ROOT / "docs" / page).read_text().split())
     assert "most tests run once" in text
     assert f"run {FEW_RUNS} times" in text
+    assert f"run {STORM_RUNS} times" in text
 
 
 def test_a_courses_own_tests_and_parts_have_20_runs():

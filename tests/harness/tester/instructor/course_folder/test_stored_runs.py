@@ -84,7 +84,7 @@ def test_the_handout_of_a_graded_part_gives_its_stored_runs(course):
     ("rules", "said"),
     [
         ("", "tests run once (raftlab's default)"),
-        ("", "20 times (the default for tests that may depend on chance)"),
+        ("", "4 to 8 times (the default for tests that may depend on chance)"),
         ("part.2A.runs = 1", "each test runs once (set by `runs` in"),
         ("test.test_re_election.runs = 7", "1 test runs 7 times (set by `runs` in"),
         ('policy = "fraction"', 'each test runs 20 times (the default for the policy "fraction")'),
