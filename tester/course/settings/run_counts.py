@@ -28,7 +28,6 @@ _NEED_FEW_RUNS = frozenset(
         "test_many_elections",
         "test_busy_servers",
         "test_only_one_can_lead",
-        "test_snapshot_late",
         "test_lock_many_clients",
         "test_rsm_busy_restart",
         "test_snapshot_rpc",

@@ -62,7 +62,7 @@ def test_without_a_file_every_run_must_pass_for_the_points_in_the_tests():
     assert found.parts == ("2A", "2B", "2C", "2D", "3A", "3B", "4A", "4B")
     assert {each.runs for each in found.tests} == {1, FEW_RUNS, STORM_RUNS}
     assert rule(found, "test_initial_election").points == 10
-    assert rule(found, "test_many_elections").earned(19) == 0
+    assert rule(found, "test_many_elections").earned(FEW_RUNS - 1) == 0
     assert found.points_of("2A") == sum(test.points for test in graded_tests("2A")) > 10
     assert rules_in(None, parts=["2B", "2A"], runs=3).parts == ("2A", "2B")
 
