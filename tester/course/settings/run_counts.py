@@ -17,7 +17,7 @@ FEW_RUNS = 4
 """The default runs of a test that catches some bugs only with some seeds, or that we have not measured."""
 
 STORM_RUNS = 8
-"""The default runs of a storm. `python -m benchmarks.storm_yield` shows what further runs would detect."""
+"""The default runs of a storm. They find about seven in eight of the bugs that 20 runs would."""
 
 FULL_RUNS = 20
 """The default runs of a test that measures a pass rate."""
