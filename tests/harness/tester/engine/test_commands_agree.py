@@ -138,7 +138,7 @@ def test_status_and_hash_are_the_same_everywhere(course, pytester, case):
     job = Job("digest", "7A", test.name, 0, 1)
     graded = answer_of(job, here, explain=False, wall_limit_s=600)
     sandboxed = sandboxed_run(here, test.name, 1, allow_unsandboxed=True)
-    for result in (graded, sandboxed, matrix_worker._answer(Task(job, None), here)):
+    for result in (graded, sandboxed, matrix_worker.answer(Task(job, None), here)):
         assert (result.status, result.journal_hash) == (status, "" if test.skip else digest)
     assert (outcome_of(job, graded).status, sandboxed.passed) == (status, status == "passed")
 
