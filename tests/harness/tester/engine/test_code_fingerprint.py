@@ -257,7 +257,7 @@ for test, solution in jobs:
     sys.settrace(note)
     answer = worker.answer_of(job, solution, explain=False, wall_limit_s=200)
     outcome_of(job, answer)
-    matrix_worker._answer(Task(job, None), solution)  # runs the hosts' code here
+    matrix_worker.answer(Task(job, None), solution)  # runs the hosts' code here
     sys.settrace(None)
     assert not answer.fault, answer.fault
     failed += bool(answer.verdict)
